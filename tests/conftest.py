@@ -69,8 +69,8 @@ def pytest_sessionstart(session: pytest.Session) -> None:
     config = session.config
     is_all = TESTS in (Path(argument).resolve() for argument in config.args)
     if is_all and not hasattr(config, "workerinput") and not config.getoption("collectonly"):
-        from model_check.kernel.deadline import Deadline
         from model_check.kernel.engine.prepared import prepare
+        from model_check.support.deadline import Deadline
 
         prepare(Deadline())
 
@@ -104,7 +104,7 @@ def _long_time_limits() -> Iterator[None]:
 @pytest.fixture
 def counted_budgets(monkeypatch: pytest.MonkeyPatch) -> None:
     """A budget from 1 ms to 1 s ends at the tenth reading of its clock, and never by an alarm."""
-    from model_check.kernel.deadline import Deadline
+    from model_check.support.deadline import Deadline
 
     create = Deadline.__init__
 
@@ -114,7 +114,7 @@ def counted_budgets(monkeypatch: pytest.MonkeyPatch) -> None:
         create(deadline, seconds, **options)
 
     monkeypatch.setattr(Deadline, "__init__", create_counted)
-    monkeypatch.setattr("model_check.kernel.deadline.GRACE", 600)
+    monkeypatch.setattr("model_check.support.deadline.GRACE", 600)
 
 
 @pytest.fixture(scope="module", autouse=True)

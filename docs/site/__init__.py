@@ -26,8 +26,8 @@ from docs.site.gallery import write_gallery
 from docs.site.links import broken_links
 from docs.site.liveness import write_liveness_study
 from docs.site.source_pages import write_sources
-from model_check.web.explorer.address import cluster_of
-from model_check.web.explorer.answers import ExplorerPages
+from model_check.explorer.address import cluster_of
+from model_check.explorer.answers import ExplorerPages
 
 _ROOT_PAGE = (
     '<!DOCTYPE html><html lang="en"><title>raft-ref</title><link rel="icon" href="data:,">'

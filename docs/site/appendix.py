@@ -9,7 +9,7 @@ from collections.abc import Iterable
 
 from sphinx.application import Sphinx
 
-from model_check.targets.catalogue import libraries
+from model_check.building.catalogue import libraries
 
 OVERVIEW = "docs/explanation/findings"
 FINDINGS = "docs/findings/"

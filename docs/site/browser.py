@@ -8,8 +8,8 @@ from importlib.resources import files
 from pathlib import Path
 from zipfile import ZIP_DEFLATED, ZipFile
 
-from model_check.web.explorer.answers import ExplorerPages
-from model_check.web.explorer.server import STATIC
+from model_check.explorer.answers import ExplorerPages
+from model_check.explorer.server import STATIC
 
 TOOLS = ".site"
 """The directory that ``docs/install-tools`` fills."""

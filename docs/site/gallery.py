@@ -7,19 +7,19 @@ from __future__ import annotations
 
 from pathlib import Path
 
+from model_check.pages.environment import rule_page
+from model_check.pages.pages import (
+    MutantPage,
+    gallery_templates,
+    write_mutant_pages,
+    write_template,
+)
 from model_check.raft.most_general import most_general_steps
 from model_check.raft.mutants.catalogue import MUTANTS
 from model_check.raft.mutants.mutant import Mutant
 from model_check.raft.runs.replays import run_of_mutant
 from model_check.rules.necessity import NECESSITY
 from model_check.rules.runs import run_without
-from model_check.web.pages.environment import rule_page
-from model_check.web.pages.pages import (
-    MutantPage,
-    gallery_templates,
-    write_mutant_pages,
-    write_template,
-)
 from spec.monitor.checker import RuleChecker
 from spec.monitor.run import rule_violations
 from spec.rules import ALL_RULES

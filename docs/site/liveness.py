@@ -22,12 +22,12 @@ from model_check.liveness.table import (
     table_rows,
 )
 from model_check.liveness.topology import chosen_topologies
+from model_check.pages.liveness import liveness_templates, write_cell, write_tables
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.mutants.mutant import Mutant
 from model_check.raft.own_core import mutant_named
 from model_check.raft.system import RaftAction, extension_events
-from model_check.web.pages.liveness import liveness_templates, write_cell, write_tables
 from raft_ref import ChangeRequest, NodeState
 from raft_ref.events import ExtensionEvent
 

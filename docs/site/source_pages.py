@@ -14,7 +14,7 @@ from pygments.formatters import HtmlFormatter
 from pygments.lexers import get_lexer_by_name
 
 from docs.site.links import links_of
-from model_check.web.pages.environment import environment
+from model_check.pages.environment import environment
 
 _LANGUAGES = {".py": "python", ".go": "go", ".c": "c", ".h": "c", ".erl": "erlang", ".mjs": "js"}
 _PLAIN = {".json", ".tla", ".cfg", ".md", ".txt", ".toml", ".rs", ".java", ".js"}

@@ -13,13 +13,13 @@ from sphinx.addnodes import download_reference, pending_xref
 from sphinx.transforms.post_transforms import SphinxPostTransform
 from sphinx.util.docutils import SphinxDirective
 
+from model_check.explorer.answers import ExplorerPages
+from model_check.explorer.page import DRAWN
+from model_check.explorer.recordings import finding_files
+from model_check.explorer.scenarios import SCENARIOS
 from model_check.liveness.mutants import LIVENESS_BUGS
+from model_check.pages.environment import environment, rule_page
 from model_check.raft.mutants import MUTANTS
-from model_check.web.explorer.answers import ExplorerPages
-from model_check.web.explorer.page import DRAWN
-from model_check.web.explorer.recordings import finding_files
-from model_check.web.explorer.scenarios import SCENARIOS
-from model_check.web.pages.environment import environment, rule_page
 from spec.proof.invariants import INVARIANTS
 from spec.proof.invariants.consequences import CONSEQUENCES
 from spec.rules import RULES_BY_ID

@@ -7,7 +7,7 @@ a time. Most of that code is in Go, Rust or Java, and lies in the repository's `
 - `kits` reads the network, disk and clock that a user's adapter in Go or Rust builds on.
 - `skeletons` reads a small Raft with its adapter in each language, from which users start.
 
-`model_check.targets` builds this code, and `model_check.stepped` talks to it.
+`model_check.building` builds this code, and `model_check.stepped` talks to it.
 """
 
 from pathlib import Path

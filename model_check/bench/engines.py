@@ -12,12 +12,12 @@ from dataclasses import dataclass, replace
 from typing import Literal, TypeAlias, get_args
 
 from model_check.bench.tlc import run_tlc
-from model_check.kernel.deadline import INTERRUPT
 from model_check.kernel.explore import UNLIMITED, Budget, Figures, ignore
 from model_check.kernel.means import EngineName, Means
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup, check
 from model_check.raft.setup import NetworkName
+from model_check.support.deadline import INTERRUPT
 
 Size: TypeAlias = Literal["small", "medium", "large"]
 SIZES: tuple[Size, ...] = get_args(Size)

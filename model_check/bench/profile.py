@@ -13,11 +13,11 @@ from tempfile import TemporaryDirectory
 
 from model_check.bench.engines import MeasurementError, Size
 from model_check.kernel.checkpoints import Checkpoints
-from model_check.kernel.deadline import INTERRUPT
 from model_check.kernel.explore import Budget, Figures, ignore
 from model_check.kernel.means import Means
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup, check
+from model_check.support.deadline import INTERRUPT
 
 PROFILED = Setup(bounds=Bounds(max_term=2))
 STATES: dict[Size, int] = {"small": 10**5, "medium": 10**7, "large": 10**8}

@@ -18,7 +18,7 @@ from pathlib import Path
 
 from model_check.raft.check import Setup
 from model_check.raft.feature_bounds import SWITCHES
-from raft_ref.entry.installation import how_to_add
+from raft_ref.support.installation import how_to_add
 
 _FOUND = re.compile(r"(\d+) states generated, (\d+) distinct states found, 0 states left on queue")
 _DEPTH = re.compile(r"depth of the complete state graph search is (\d+)")

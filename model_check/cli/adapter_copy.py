@@ -8,14 +8,14 @@ from pathlib import Path
 
 import click
 
+from model_check.building.build import TOOLCHAINS
+from model_check.building.catalogue import Library, as_folder, libraries
+from model_check.building.checkout import mirror, read_files
+from model_check.building.errors import TargetError
+from model_check.building.git import repository_root
+from model_check.building.projects.file import PROJECT_FILE
 from model_check.cli.output_files import usable
 from model_check.output.rows import as_rows
-from model_check.targets.build import TOOLCHAINS
-from model_check.targets.catalogue import Library, as_folder, libraries
-from model_check.targets.checkout import mirror, read_files
-from model_check.targets.errors import TargetError
-from model_check.targets.git import repository_root
-from model_check.targets.projects.file import PROJECT_FILE
 
 
 def copy_adapter(name: str, directory: Path) -> None:

@@ -16,25 +16,25 @@ import click
 
 from model_check.adapters.kits import GOROUTINES, install_kits
 from model_check.adapters.skeletons import SKELETONS
+from model_check.building.catalogue import libraries
+from model_check.building.errors import TargetError
+from model_check.building.projects.file import PROJECT_FILE, Project, find_project
+from model_check.building.projects.scaffold.files import Scaffold
+from model_check.building.projects.scaffold.layout import DEFAULT_FOLDER, choose_layout, relative
+from model_check.building.projects.scaffold.plan import ON_KIT, PROGRAM, plan_project
+from model_check.building.projects.scaffold.workflow import (
+    CORE_TEST,
+    add_core_test,
+    add_workflow,
+    core_commands,
+)
 from model_check.cli.adapter_copy import copy_adapter
 from model_check.cli.options.profile import has_profile
 from model_check.cli.options.usage import as_usage_error, given, refuse
 from model_check.cli.output_files import usable
 from model_check.output.rows import as_rows
 from model_check.raft.own_core import core_named
-from model_check.targets.catalogue import libraries
-from model_check.targets.errors import TargetError
-from model_check.targets.projects.file import PROJECT_FILE, Project, find_project
-from model_check.targets.projects.scaffold.files import Scaffold
-from model_check.targets.projects.scaffold.layout import DEFAULT_FOLDER, choose_layout, relative
-from model_check.targets.projects.scaffold.plan import ON_KIT, PROGRAM, plan_project
-from model_check.targets.projects.scaffold.workflow import (
-    CORE_TEST,
-    add_core_test,
-    add_workflow,
-    core_commands,
-)
-from raft_ref.files.errors import InputError
+from raft_ref.support.errors import InputError
 
 
 @click.command("new")
@@ -132,7 +132,8 @@ def new_command(
 
 
 def _for_core(core: str, *, workflow: bool) -> None:
-    scaffold, here = Scaffold(), Path.cwd()
+    scaffold = Scaffold()
+    here = Path.cwd()
     with as_usage_error():
         core_named(core)
     try:
@@ -168,7 +169,8 @@ def _create(
     # Scripts that give DIR alone rely on the skeleton's files, its build, and the default depth.
     is_dir_alone = directory is not None and kit is None and language != PROGRAM
     on_kit = language in ON_KIT and kit is not False and not is_dir_alone
-    layout, own_file = choose_layout(directory), Path.cwd() / PROJECT_FILE
+    layout = choose_layout(directory)
+    own_file = Path.cwd() / PROJECT_FILE
     profile = own_file if not is_dir_alone and has_profile(own_file) else None
     chosen_kit = GOROUTINES if threads else language if on_kit else None
     scaffold = plan_project(

@@ -6,10 +6,10 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 
+from model_check.building.errors import UnknownBase
 from model_check.cli.options.groups import option_field
 from model_check.cli.options.project import project_use
 from model_check.cli.options.usage import given, refuse
-from model_check.targets.errors import UnknownBase
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -24,7 +24,7 @@ from model_check.output.files.kinds import JUNIT
 from model_check.output.rows import as_rows
 from model_check.output.shell import shell_path
 from model_check.output.text import answer_text
-from raft_ref.files.text import shortened
+from raft_ref.support.text import shortened
 
 if TYPE_CHECKING:
     from model_check.output.report import Report
@@ -81,7 +81,7 @@ def _write_report(answer: Answer, report: Report, path: Path) -> None:
 
 
 def _write_page(answer: Answer, path: Path) -> None:
-    from model_check.web.pages.answer import write_answer  # templates take long to load
+    from model_check.pages.answer import write_answer  # templates take long to load
 
     _program, _, command = click.get_current_context().command_path.partition(" ")
     with saving(path):

@@ -14,6 +14,8 @@ from pathlib import Path
 
 import click
 
+from model_check.building.known_bugs import harness_conditions, signatures_of
+from model_check.building.target import Target
 from model_check.cli.options.groups import option_field
 from model_check.cli.output import readable
 from model_check.cli.output_files import usable
@@ -28,9 +30,7 @@ from model_check.findings.baseline_migration import without_needless_conditions
 from model_check.findings.signature import Baseline
 from model_check.output.files.failures import saving
 from model_check.output.files.writer import require_room
-from model_check.targets.known_bugs import harness_conditions, signatures_of
-from model_check.targets.target import Target
-from raft_ref.files.errors import InputError
+from raft_ref.support.errors import InputError
 
 
 def _warn(warning: str) -> None:
@@ -130,7 +130,8 @@ class BaselineOptions:
 
     def extend(self, target: Target, entries: Sequence[NewEntry]) -> Baseline | None:
         """Append ``entries`` to the file, and return all its entries; None if it is not written."""
-        path, conditions = self.baseline_path, harness_conditions()
+        path = self.baseline_path
+        conditions = harness_conditions()
         assert path is not None
         with saving(path):
             extend_baseline(path, entries, _library_name(target), conditions)

@@ -39,7 +39,7 @@ from model_check.cli.options.values import POSITIVE
 from model_check.cli.output import show_table, write_json
 from model_check.cli.status_line import STARTING, live_progress, prepare_explorer
 from model_check.cli.subcommands import subcommand_follows
-from raft_ref.entry.systems import require
+from raft_ref.support.systems import require
 
 
 @click.group("bench", invoke_without_command=True, subcommand_metavar="[COMMAND]")

@@ -30,6 +30,8 @@ from model_check.bench.real_bugs.text import (
 )
 from model_check.bench.report import BugsBenchReport, ConformBenchReport
 from model_check.bench.text import conform_table
+from model_check.building.catalogue import choose
+from model_check.building.errors import TargetError
 from model_check.cli.bench_searches import bench_searches
 from model_check.cli.exit_codes import EXIT_INCONCLUSIVE
 from model_check.cli.options.bench import against_option, installations, measuring
@@ -39,9 +41,7 @@ from model_check.cli.options.values import POSITIVE
 from model_check.cli.output import show_table, write_json
 from model_check.cli.output_files import usable
 from model_check.plan.search import DEPTHS, Depth
-from model_check.targets.catalogue import choose
-from model_check.targets.errors import TargetError
-from raft_ref.entry.systems import require
+from raft_ref.support.systems import require
 
 
 @click.command("conform")
@@ -203,9 +203,12 @@ def bugs_command(
         raise click.UsageError("an adapter fits one library: with --project, name that library")
     if keep is not None and keep.exists():  # its old reports would count
         raise click.BadParameter(f"{keep} exists: name a new directory", param_hint="--keep")
-    results, others, commands = list[BugResult](), list[BugResult](), installations(against)[1:]
+    results = list[BugResult]()
+    others = list[BugResult]()
+    commands = installations(against)[1:]
     with TemporaryDirectory() as temporary, measuring() as on_progress:
-        work, options = keep or Path(temporary), [f"--depth={depth}", f"--seed={seed}"]
+        work = keep or Path(temporary)
+        options = [f"--depth={depth}", f"--seed={seed}"]
         options += [f"--workers={workers}"] if workers else []
         with usable(work):
             speeds = compare_speeds(own, bugs, work) if own else []

@@ -24,11 +24,14 @@ from model_check.bench.searches.comparison import compare_trials
 from model_check.bench.searches.targets import BenchTarget, select_targets
 from model_check.bench.searches.text import conclusions, rates_table, times_table
 from model_check.bench.searches.trial import SearchTrial, TrialResult, UntimedComparison
+from model_check.building.catalogue import choose
+from model_check.building.checkout import mirror
+from model_check.building.errors import TargetError
+from model_check.building.loaders.library import library_command, load_library
 from model_check.cli.exit_codes import EXIT_INCONCLUSIVE
 from model_check.cli.options.building import build_session
 from model_check.cli.output import show_table, write_json
 from model_check.cli.status_line import STARTING, live_status
-from model_check.kernel.deadline import Deadline
 from model_check.output.text import WIDTH
 from model_check.plan.adapter.subject import AdapterSubject, adapter_subject
 from model_check.plan.search import GuidedRuns, LargeRuns, RivalRuns, SimulatedRuns
@@ -38,10 +41,7 @@ from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.process import STEP_TIMEOUT, AdapterFailed
 from model_check.stepped.protocol.reuse import end_idle_processes
 from model_check.stepped.setup import AdapterSetup
-from model_check.targets.catalogue import choose
-from model_check.targets.checkout import mirror
-from model_check.targets.errors import TargetError
-from model_check.targets.loaders.library import library_command, load_library
+from model_check.support.deadline import Deadline
 
 
 def bench_searches(
@@ -75,9 +75,11 @@ def bench_searches(
 
 def _built_setup(target: BenchTarget) -> AdapterSetup:
     """Build ``target``, and return the setup with which ``conform --library`` checks it."""
-    choice, bounds = target.release, Bounds()
+    choice = target.release
+    bounds = Bounds()
     settings = Adapter(command=(), servers=bounds.servers, step_timeout=STEP_TIMEOUT)
-    library, session = load_library(choice), build_session()
+    library = load_library(choice)
+    session = build_session()
     adapter = library.adapter(settings, session)
     if target.bug:
         with TemporaryDirectory(prefix="raft-ref-") as source:

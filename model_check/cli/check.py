@@ -46,7 +46,6 @@ from model_check.core_check.answer import check_answer, core_name
 from model_check.core_check.graph import FORMATS, graph_file
 from model_check.core_check.report import report
 from model_check.explain.runs import Rendering
-from model_check.kernel.deadline import enforced
 from model_check.kernel.explore import AsymmetryError, Budget, UnsoundReductionError
 from model_check.kernel.means import Means
 from model_check.kernel.option import options_of
@@ -67,6 +66,7 @@ from model_check.raft.mutants.catalogue import ALL_MUTANTS, breaking
 from model_check.raft.own_core import CALLED, never_called
 from model_check.raft.vacuity import exploration_adequacy
 from model_check.stepped.schedules.writer import core_schedule_text
+from model_check.support.deadline import enforced
 from raft_ref.features import NEEDS
 from spec.monitor.fallbacks import fallbacks_for
 from spec.monitor.profiles import PAPER, Profile
@@ -86,7 +86,8 @@ _PLAN_PARAMETERS = (*PLAN_OPTIONS, "features", "excluded")
 def _apply_mutant_defaults(context: click.Context, _option: object, name: str | None) -> str | None:
     """Set the defaults of the bounds and the search to values that expose a catalogued mutant."""
     if name is not None and name in ALL_MUTANTS:
-        mutant, means = ALL_MUTANTS[name], means_of(ALL_MUTANTS[name])
+        mutant = ALL_MUTANTS[name]
+        means = means_of(ALL_MUTANTS[name])
         bounds = {bound: getattr(mutant.bounds, bound) for bound in options_of(Bounds)}
         lists = {bound: value for bound, value in bounds.items() if isinstance(value, tuple)}
         context.default_map = {
@@ -225,7 +226,8 @@ def check_command(options: CheckOptions, /) -> int:
     """
     if options.without is not None:
         refuse(given("mutant", "core"), "does not go with --without")
-    setup, budget = options.setup(), options.budget.for_engine(options.means.engine)
+    setup = options.setup()
+    budget = options.budget.for_engine(options.means.engine)
     refuse_to_share_stdout(options.show, options.json_path)
     with watchdog():
         if _is_bounded(options):
@@ -311,7 +313,8 @@ def _conclude(result: CheckResult, options: CheckOptions) -> int:
 def _downgrade_if_untested(result: CheckResult, allowed: frozenset[str]) -> None:
     """Turn "holds" into "inconclusive" if the core never called the function of ``--mutant``, or a
     main property had no chance to fail."""
-    name, found = result.setup.mutant, result.exploration
+    name = result.setup.mutant
+    found = result.exploration
     if name in (None, *ALL_MUTANTS, *CALLED):
         reason = exploration_adequacy(result.setup, found.reached, allowed=allowed).reason
     else:
@@ -329,7 +332,8 @@ def _save(result: CheckResult, path: Path | None) -> None:
 
 def _subject(options: CheckOptions, setup: Setup) -> CoreSubject:
     """Return the core as the plan checks it, narrowed only by what the command line names."""
-    declared, excluded = frozenset(options.features), frozenset(options.excluded)
+    declared = frozenset(options.features)
+    excluded = frozenset(options.excluded)
     profile = options.profile or PAPER
     if both := declared & excluded:
         raise click.UsageError(f"--feature and --no-feature both name {min(both)}: choose one")

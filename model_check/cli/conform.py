@@ -17,6 +17,7 @@ from tempfile import gettempdir
 
 import click
 
+from model_check.building.target import Target
 from model_check.cli.against import AgainstOptions
 from model_check.cli.answers import write_junit
 from model_check.cli.command import LongCommand
@@ -37,11 +38,10 @@ from model_check.conform.check import check
 from model_check.conform.first_sight import FirstSightings
 from model_check.conform.options import CheckOptions
 from model_check.explain.commands import replay_command
-from model_check.kernel.user_cache import user_cache
 from model_check.output.answer import Answer
 from model_check.output.files.kinds import COVERAGE
 from model_check.plan.search import PlayedSchedules
-from model_check.targets.target import Target
+from model_check.support.user_cache import user_cache
 from raft_ref.entry import FINDINGS_DIRECTORY
 
 _STOPPED_EARLY = Answer(
@@ -126,7 +126,8 @@ def _conform(target: Target, options: _ConformOptions) -> int:
 def _first_sightings(saved_runs: Path | None) -> FirstSightings:
     """Return sightings whose files are in or beside ``saved_runs``, or else in the cache. A test
     shows this command's output only after its end, and has its own directory for findings."""
-    place, of_test = Path(gettempdir()), os.environ.get(FINDINGS_DIRECTORY)
+    place = Path(gettempdir())
+    of_test = os.environ.get(FINDINGS_DIRECTORY)
     with suppress(OSError):
         place = user_cache() / "findings"
     if saved_runs:

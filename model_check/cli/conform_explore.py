@@ -59,7 +59,8 @@ def conform_explore_command(options: _ExploreOptions, /) -> int:
     if options.beam.search == "bfs":
         refuse(given("seed"), "needs --search beam")
     means = completed_means(options.means, options.beam, options.bounds.servers)
-    setup, table = options.prepared_setup(), options.table_path
+    setup = options.prepared_setup()
+    table = options.table_path
     setup = replace(setup, has_default_terms=not given("max_term"))
     budget = options.budget.for_engine(means.engine)
     try:

@@ -83,7 +83,8 @@ def conform_play_command(options: PlayOptions, /) -> int:
     Exit codes: 0 the implementation conforms, 1 it violates a property or a rule, or failed on a
     step, 2 usage error, 3 the adapter failed, 4 inconclusive.
     """
-    baseline, setup = options.baseline.given(options.adapter.target), options.prepared_setup()
+    baseline = options.baseline.given(options.adapter.target)
+    setup = options.prepared_setup()
     runs = options.selection()
     deadline = deadline_of(options.max_seconds)
     outcome = play(setup, runs, deadline, ShownProgress(), baseline=baseline, limit=options.limit)

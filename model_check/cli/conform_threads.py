@@ -8,6 +8,8 @@ from pathlib import Path
 
 import click
 
+from model_check.building.errors import UnknownBase
+from model_check.building.target import Target
 from model_check.cli.answers import give_answer
 from model_check.cli.options.building import build_session
 from model_check.cli.options.project import chosen, project_use
@@ -23,13 +25,11 @@ from model_check.conform.answer.threads.scope import warning_rows
 from model_check.conform.answer.threads.self_test import self_test_answer
 from model_check.conform.options import CheckOptions
 from model_check.conform.threads import ThreadedCheck
-from model_check.recorded.threaded.examples.keeping import names_file
-from model_check.recorded.threaded.examples.saved import REMEDY, read_saved
-from model_check.recorded.threaded.runs import BadSchedule
 from model_check.stepped.protocol.cluster import Adapter
-from model_check.targets.errors import UnknownBase
-from model_check.targets.target import Target
-from raft_ref.files.errors import InputError
+from model_check.world.examples.keeping import names_file
+from model_check.world.examples.saved import REMEDY, read_saved
+from model_check.world.runs import BadSchedule
+from raft_ref.support.errors import InputError
 
 _APPLICABLE = frozenset(
     {

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from model_check.targets.target import Target
+from model_check.building.target import Target
 
 
 def require_coverage(path: Path | None, target: Target) -> None:

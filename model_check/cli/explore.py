@@ -36,24 +36,24 @@ from model_check.cli.output import readable
 from model_check.cli.saved_runs import ReplayedCore, read_schedule
 from model_check.cli.trace import PROFILE_OF
 from model_check.cli.wire import corrections_in
+from model_check.explorer.address import MOST_SERVERS, ClusterAddress, RunAddress
+from model_check.explorer.answers import ExplorerPages
+from model_check.explorer.moves import AddressError
+from model_check.explorer.recordings import setup_for
+from model_check.explorer.schedules import on_adapter
+from model_check.explorer.server import serve
+from model_check.explorer.subjects import adapter_subject
+from model_check.explorer.traces import traced_run
+from model_check.explorer.wires import wire_run
 from model_check.inputs.finding import files_in
 from model_check.raft.setup import NETWORK_NAMES, NetworkName
-from model_check.recorded.traces.files import TraceFormat, read_trace
-from model_check.recorded.traces.steps import TraceError
-from model_check.recorded.wire.files import read_and_check_wire
 from model_check.stepped.exploring.learner import Learner
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.protocol.schedule import NetworkPart, Schedule
 from model_check.stepped.schedules.steps import TextSchedule
-from model_check.web.explorer.address import MOST_SERVERS, ClusterAddress, RunAddress
-from model_check.web.explorer.answers import ExplorerPages
-from model_check.web.explorer.moves import AddressError
-from model_check.web.explorer.recordings import setup_for
-from model_check.web.explorer.schedules import on_adapter
-from model_check.web.explorer.server import serve
-from model_check.web.explorer.subjects import adapter_subject
-from model_check.web.explorer.traces import traced_run
-from model_check.web.explorer.wires import wire_run
+from model_check.trace.files import TraceFormat, read_trace
+from model_check.trace.steps import TraceError
+from model_check.wire.files import read_and_check_wire
 from spec.monitor.fallbacks import fallbacks_for
 from spec.monitor.profiles import PROFILES, Profile
 
@@ -204,7 +204,8 @@ def _query_in(address: str) -> str:
 
 
 def _require_named_core(first: RunAddress, replayed: ReplayedCore) -> None:
-    named, shown = replayed.given(), first.cluster.named_core
+    named = replayed.given()
+    shown = first.cluster.named_core
     if not named.is_reference and named != shown:
         raise click.UsageError(f"the address is not a run of {named}: leave out {named.option}")
 
@@ -240,7 +241,8 @@ def _beginning(subject: _Subject, arguments: list[str]) -> tuple[ExplorerPages, 
         return open_on_core(subject.replay, subject.replayed)
     named = subject.replayed.given()
     cluster = {"servers": subject.servers, "network": subject.network}
-    pages, options = ExplorerPages(own=named), {it: cluster[it] for it in cluster if given(it)}
+    pages = ExplorerPages(own=named)
+    options = {it: cluster[it] for it in cluster if given(it)}
     if subject.open or (named.mutant and not named.is_own and not options):
         return pages, urlencode({"open": subject.open or named.mutant})
     return pages, urlencode({**named.settings, **options})

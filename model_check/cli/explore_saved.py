@@ -11,15 +11,15 @@ from model_check.cli.saved_runs import ReplayedCore, read_run
 from model_check.conform.answer.stepped.replay import NAME_THE_CORE, is_finding
 from model_check.conform.replay import saved_label
 from model_check.core_check.report import SavedReport
+from model_check.explorer.address import ClusterAddress, RunAddress
+from model_check.explorer.answers import ExplorerPages
+from model_check.explorer.moves import AddressError
+from model_check.explorer.run import SubjectAction
+from model_check.explorer.schedules import on_core, why_not_shown
 from model_check.raft.named_core import NamedCore
 from model_check.stepped.protocol.schedule import Schedule
 from model_check.stepped.schedules.steps import TextSchedule
-from model_check.web.explorer.address import ClusterAddress, RunAddress
-from model_check.web.explorer.answers import ExplorerPages
-from model_check.web.explorer.moves import AddressError
-from model_check.web.explorer.run import SubjectAction
-from model_check.web.explorer.schedules import on_core, why_not_shown
-from raft_ref.files.text import printable
+from raft_ref.support.text import printable
 
 
 def open_on_core(path: Path, replayed: ReplayedCore) -> tuple[ExplorerPages, str]:
@@ -32,7 +32,8 @@ def open_on_core(path: Path, replayed: ReplayedCore) -> tuple[ExplorerPages, str
     if isinstance(saved, Schedule):
         raise click.UsageError(f"{path} has the payloads of an adapter: name it after --")
     if isinstance(saved, SavedReport):
-        named, advice = saved.setup.named_core, ""
+        named = saved.setup.named_core
+        advice = ""
     else:
         saved = replayed.of_schedule(saved, path)
         named = NamedCore.among(saved.options)

@@ -66,7 +66,8 @@ class HelpContext(click.Context):
     def get_help(self, *, is_full: bool = False) -> str:
         """The short text, or the full one."""
         words = self.command_path.removeprefix(self.find_root().command_path).strip()
-        entry, formatter = command_helps().get(words, CommandHelp()), self.make_formatter()
+        entry = command_helps().get(words, CommandHelp())
+        formatter = self.make_formatter()
         self.command.format_usage(self, formatter)
         self.command.format_help_text(self, formatter)
         if entry.examples:
@@ -147,7 +148,8 @@ help_all_option = click.option(
 def with_help(command: click.Command) -> click.Command:
     """A copy of ``command`` and its subcommands with both help texts."""
     command = copy(command)
-    command.context_class, command.params = HelpContext, [*command.params]
+    command.context_class = HelpContext
+    command.params = [*command.params]
     if isinstance(command, click.Group):
         command.commands = {name: with_help(each) for name, each in command.commands.items()}
     return help_all_option(command)

@@ -17,11 +17,11 @@ from model_check.cli.output_files import OutputDirectory
 from model_check.cli.status_line import live_status
 from model_check.cli.verbose import verbose_option
 from model_check.cli.wire import corrections_in, fields_option
-from model_check.kernel.deadline import enforced
-from model_check.recorded.lab.answer import lab_answer
-from model_check.recorded.lab.check import check_lab
-from model_check.recorded.lab.runs import STEERED_RUNS, TEST_RUNS, LabOptions
-from raft_ref.entry.systems import require
+from model_check.lab.answer import lab_answer
+from model_check.lab.check import check_lab
+from model_check.lab.runs import STEERED_RUNS, TEST_RUNS, LabOptions
+from model_check.support.deadline import enforced
+from raft_ref.support.systems import require
 
 
 @click.command("lab")

@@ -17,7 +17,7 @@ from model_check.cli.options.untested import untested_option
 from model_check.cli.output import readable
 from model_check.cli.status_line import live_status
 from model_check.cli.verbose import verbose_option
-from model_check.kernel.deadline import Deadline, enforced
+from model_check.histories.answer import linearizable_answer
 from model_check.linearizability.check import MOST_STATES, SearchBudget
 from model_check.linearizability.files import HistoryFile, find_runs, read_history
 from model_check.linearizability.judging import (
@@ -29,8 +29,8 @@ from model_check.linearizability.judging import (
     without_collection,
 )
 from model_check.linearizability.values import initial_readings
-from model_check.recorded.histories.answer import linearizable_answer
-from raft_ref.files.errors import InputError
+from model_check.support.deadline import Deadline, enforced
+from raft_ref.support.errors import InputError
 
 if TYPE_CHECKING:
     from model_check.output.report import Report
@@ -157,6 +157,6 @@ def _not_judged(
 
 def _report(outcomes: Sequence[HistoryOutcome]) -> Report:
     # It takes longer to import than a small history takes to judge.
-    from model_check.recorded.histories.report import outcomes_report
+    from model_check.histories.report import outcomes_report
 
     return outcomes_report(outcomes)

@@ -161,7 +161,8 @@ def liveness_command(
     """
     if not options.dead:  # see `_request_from`
         refuse(given("members"), "needs --dead")
-    request, sets = _request_from(options, members), features or FEATURE_SETS
+    request = _request_from(options, members)
+    sets = features or FEATURE_SETS
     configurations = request.assumptions.configurations
     if configurations and not features:
         sets = tuple(f"{each},single".removeprefix("none,") for each in sets)
@@ -231,7 +232,8 @@ def _request_from(options: _TableOptions, members: str = FIXED) -> _TableRequest
             dead_before=options.dead_before,
             members=members,
         )
-        topologies, which = [Topology.parse(servers, each) for each in options.dead], ""
+        topologies = [Topology.parse(servers, each) for each in options.dead]
+        which = ""
         if not topologies:
             topologies, which = chosen_topologies(servers, SAMPLE, options.seed)
     budget = Budget(max_states=options.max_states, deadline=deadline_of(options.max_seconds))
@@ -266,7 +268,8 @@ def _check(
     ``on_worker`` makes the columns again on a Ray worker. ``varied`` gives the cells for variations
     of the environment, such as losses and transfers.
     """
-    assumptions, topologies = request.assumptions, request.topologies
+    assumptions = request.assumptions
+    topologies = request.topologies
     (budget, deadline), limit = request.budget.begun(), replace(request.budget, deadline=None)
 
     def row_of(topology: Topology, *_: object) -> list[LivenessCell]:
@@ -290,7 +293,7 @@ def _check(
     directory = options.html_path
     if directory is not None:
         # Imported here, since templates take time to import.
-        from model_check.web.pages.liveness import write_liveness
+        from model_check.pages.liveness import write_liveness
 
         with saving(directory):
             write_liveness(table, directory)

@@ -22,7 +22,6 @@ from model_check.cli.options.settings import NETWORK, completed_setup, settings_
 from model_check.cli.options.values import CountOption
 from model_check.cli.spreading import Spreading
 from model_check.cli.status_line import live_status
-from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.explore import Budget
 from model_check.kernel.graphs.graph import MAX_EDGES
 from model_check.liveness.dead_ends import find_dead_ends
@@ -49,6 +48,7 @@ from model_check.liveness.study_answers import (
 )
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
+from model_check.support.deadline import Deadline, enforced
 
 
 @click.command("liveness known")

@@ -17,9 +17,9 @@ from model_check.cli.output_files import OutputDirectory, usable
 from model_check.cli.status_line import live_status
 from model_check.cli.verbose import verbose_option
 from model_check.cli.wire import corrections_in, fields_option
-from model_check.recorded.maelstrom.answer import maelstrom_answer
-from model_check.recorded.maelstrom.runs import LEAST_RUNS, MOST_RUNS, MaelstromOptions, check_nodes
-from raft_ref.entry.systems import require
+from model_check.maelstrom.answer import maelstrom_answer
+from model_check.maelstrom.runs import LEAST_RUNS, MOST_RUNS, MaelstromOptions, check_nodes
+from raft_ref.support.systems import require
 
 
 @click.command("maelstrom")

@@ -19,15 +19,15 @@ from typing import NoReturn
 
 import click
 
+from model_check.building.errors import AdapterError, TargetError
 from model_check.cli.command import Commands, ImportedCommands, PipeClosed
 from model_check.cli.exit_codes import EXIT_CODES, EXIT_INCONCLUSIVE, EXIT_USAGE
 from model_check.cli.help import help_all_option, with_help
 from model_check.cli.status_line import WithSpeed
-from model_check.kernel.deadline import OutOfTime
 from model_check.support.caller import for_caller
-from model_check.targets.errors import AdapterError, TargetError
-from raft_ref.entry.github import annotate_failure
-from raft_ref.files.text import abridged
+from model_check.support.deadline import OutOfTime
+from raft_ref.support.github import annotate_failure
+from raft_ref.support.text import abridged
 
 _PLACES = {
     "check": "model_check.cli.check:check_command",
@@ -158,10 +158,10 @@ def _problem(error: Exception) -> str | None:
     # Imported here, since that takes longer than some commands run.
     from model_check.kernel.checkpoints import CheckpointError
     from model_check.kernel.contracts import ContractError
-    from model_check.kernel.worker_processes import ClusterUnavailable, RayMissing
-    from raft_ref.entry.installation import how_to_add
-    from raft_ref.entry.systems import UnsupportedSystem
-    from raft_ref.files.errors import InputError
+    from model_check.support.worker_processes import ClusterUnavailable, RayMissing
+    from raft_ref.support.errors import InputError
+    from raft_ref.support.installation import how_to_add
+    from raft_ref.support.systems import UnsupportedSystem
     from spec.monitor.profiles import ProfileError
 
     match error:

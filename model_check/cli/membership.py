@@ -29,7 +29,8 @@ def membership_command(
     """
     known = {rule.id: rule for rule in MEMBERSHIP_RULES}
     chosen = with_ids(ids, known, "safety rule of membership", "rules")
-    cases, deadline = [each for each in CASES if each.rule in chosen], deadline_of(max_seconds)
+    cases = [each for each in CASES if each.rule in chosen]
+    deadline = deadline_of(max_seconds)
     runs = dict(zip(cases, in_turn(cases, "{}", explore_case, deadline), strict=False))
     answer = membership_answer(runs, len(cases), deadline.ended)
     return give_answer(answer, membership_report(runs, deadline.ended), json_path=json_path)

@@ -73,7 +73,7 @@ def mutants_command(
     exit_code = give_answer(answer, report, json_path=json_path)
     if html_path is not None:
         # Imported here, since templates take time to import.
-        from model_check.web.pages.pages import write_mutants
+        from model_check.pages.pages import write_mutants
 
         with saving(html_path):
             write_mutants(runs, html_path)

@@ -90,7 +90,8 @@ class _Status:
     """The status line after a search. Its estimate is renewed whenever it is displayed."""
 
     def __init__(self, so_far: PlanResult[Any]) -> None:
-        self._so_far, self._since = so_far, time.monotonic()
+        self._so_far = so_far
+        self._since = time.monotonic()
 
     def __str__(self) -> str:
         return describe_progress(self._so_far, time.monotonic() - self._since)

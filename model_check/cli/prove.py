@@ -35,7 +35,6 @@ from model_check.cli.prove_progress import progress_command
 from model_check.cli.status_line import live_status
 from model_check.cli.subcommands import subcommand_follows
 from model_check.cli.verbose import verbose_option
-from model_check.kernel.deadline import enforced
 from model_check.proof.answer import proof_answer, satisfiable_answer, theorem_answer
 from model_check.proof.core.scope import FIXED_FEATURES, PROVED_FEATURES
 from model_check.proof.execution import EXECUTION, SERVERS
@@ -50,6 +49,7 @@ from model_check.proof.prove import ProofResult
 from model_check.proof.replay import StepResult, replay
 from model_check.proof.report import prove_report, satisfiable_report
 from model_check.rules.necessity import OF_SEVERAL_SERVERS
+from model_check.support.deadline import enforced
 from spec.proof.actions import ACTIONS
 from spec.proof.extended.guards import ADDED_GUARDS
 from spec.proof.extended.invariants import EXTENDED_INVARIANTS
@@ -162,7 +162,8 @@ def prove_command(
     if rules_only and (mutant or core):
         raise click.UsageError("--rules-only proves no code: leave it out, or --mutant and --core")
     subject = subject_of(mutant, core)
-    chosen, theory = properties or usual_properties(rules), _theory(rules, invariants)
+    chosen = properties or usual_properties(rules)
+    theory = _theory(rules, invariants)
     extended_theory = _extended_theory(rules, invariants, is_wanted=extended)
     deadline = deadline_of(max_seconds)
     of_core = None
@@ -170,7 +171,8 @@ def prove_command(
         features = frozenset(PROVED_FEATURES if extended_theory else FIXED_FEATURES)
         scope = {"is_asynchronous": bool(extended_theory), "may_narrow": not extended}
         of_core = core_proof(subject, features, solvers, jobs, deadline, seed, **scope)
-    proof, failure = ProofResult((), 0, 0), None
+    proof = ProofResult((), 0, 0)
+    failure = None
     if of_core is None or (of_core.verdict != "violated" and deadline.ended is None):
         with live_status("examining the obligations") as update:
             proof, failure = prove_or_explain(
@@ -186,7 +188,8 @@ def prove_command(
     report = prove_report(proof, chosen, theory, solvers, seed, extended_theory, of_core, refuted)
     answer = proof_answer(proof, chosen, theory, extended_theory, failure, deadline.ended)
     if of_core is not None:
-        safety, summary = of_core, ""
+        safety = of_core
+        summary = ""
         # It comes last, so that it takes nothing of the budget for safety.
         if safety.verdict != "violated" and deadline.ended is None:
             progress = prove_progress(subject, solvers, lambda _: safety, deadline, seed)

@@ -22,7 +22,6 @@ from model_check.cli.options.usage import as_usage_error
 from model_check.cli.output_files import OutputFile, save
 from model_check.cli.status_line import live_status
 from model_check.cli.verbose import verbose_option
-from model_check.kernel.deadline import Deadline
 from model_check.output.files.kinds import VECTORS
 from model_check.proof.core.answer import core_answer
 from model_check.proof.core.path_questions import (
@@ -45,8 +44,9 @@ from model_check.proof.core.scripts import pytest_text
 from model_check.proof.core.subject import ProofSubject
 from model_check.proof.core.vectors import has_effect, vector_text
 from model_check.proof.solvers import SOLVER_NAMES, SolverName, missing
-from raft_ref.entry.installation import how_to_add
+from model_check.support.deadline import Deadline
 from raft_ref.features import FEATURES
+from raft_ref.support.installation import how_to_add
 
 SolverChoice: TypeAlias = Literal["both"] | SolverName
 
@@ -206,7 +206,8 @@ def core_command(
     if is_plain and features:
         raise click.UsageError("--figure-2 turns all features off: leave it out, or --feature")
     chosen = _chosen_features(features, () if is_plain else PROVED_FEATURES, is_fixed=is_fixed)
-    solvers, subject = solvers_of(solver), subject_of(mutant, core)
+    solvers = solvers_of(solver)
+    subject = subject_of(mutant, core)
     require_installed(solvers)
     deadline = deadline_of(max_seconds)
     is_async = disk == "async" if disk else subject.is_of_disk or not (is_plain or features)

@@ -58,7 +58,8 @@ def progress_command(
     Exit codes: 0 proved; 1 violated: a real run meets the assumptions and gets stuck; 2 usage;
     4 unknown: a lemma or safety is not proved, and no such run was found.
     """
-    solvers, subject = solvers_of(solver), subject_of(mutant, core)
+    solvers = solvers_of(solver)
+    subject = subject_of(mutant, core)
     require_installed(solvers)
     deadline = deadline_of(max_seconds)
 

@@ -12,13 +12,13 @@ from pathlib import Path
 import click
 
 from model_check.cli.exit_codes import exit_code
-from model_check.recorded.proxy.members import ProxiedMember
-from model_check.recorded.proxy.output import RecordingFailed
-from model_check.recorded.proxy.recorder import RecordedCounts
-from model_check.recorded.proxy.relay import NO_TLS, record
-from model_check.recorded.proxy.text import instructions, summary
+from model_check.wire.proxy.members import ProxiedMember
+from model_check.wire.proxy.output import RecordingFailed
+from model_check.wire.proxy.recorder import RecordedCounts
+from model_check.wire.proxy.relay import NO_TLS, record
+from model_check.wire.proxy.text import instructions, summary
 from raft_ref.cluster.io.settings import Address, parse_address
-from raft_ref.entry.systems import require
+from raft_ref.support.systems import require
 
 _LOOPBACK = "127.0.0.1"
 
@@ -99,7 +99,8 @@ def etcd_command(*, path: Path, first: list[ProxiedMember], spares: list[Proxied
 
 
 def _require_distinct(members: Sequence[ProxiedMember]) -> None:
-    names, ports = [each.name for each in members], [each.proxy.port for each in members]
+    names = [each.name for each in members]
+    ports = [each.proxy.port for each in members]
     peers = [each.peer for each in members]
     for member in members:
         if names.count(member.name) > 1:
@@ -115,7 +116,8 @@ def _require_distinct(members: Sequence[ProxiedMember]) -> None:
 
 
 async def _until_signal(members: Sequence[ProxiedMember], path: Path) -> RecordedCounts:
-    stop, loop = asyncio.Event(), asyncio.get_running_loop()
+    stop = asyncio.Event()
+    loop = asyncio.get_running_loop()
     with ExitStack() as stack:
         for number in (signal.SIGINT, signal.SIGTERM):
             before = signal.signal(number, lambda *_: loop.call_soon_threadsafe(stop.set))

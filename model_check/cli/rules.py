@@ -24,7 +24,6 @@ from model_check.cli.output_files import OutputDirectory, OutputFile, save
 from model_check.cli.spreading import Spreading
 from model_check.cli.subcommands import subcommand_follows
 from model_check.explain.statements import without_guard
-from model_check.kernel.deadline import Deadline
 from model_check.liveness.mutants import NEEDED_FOR_LIVENESS
 from model_check.output.files.failures import saving
 from model_check.output.files.kinds import PAGE, PROFILE_LOCK
@@ -39,6 +38,7 @@ from model_check.rules.report import (
     sufficiency_report,
 )
 from model_check.rules.tables import profiles_table, rules_table
+from model_check.support.deadline import Deadline
 from spec.monitor.profiles import PROFILES, ProfileError, lock_of, read_profile
 from spec.rules import RULES_BY_ID
 
@@ -76,7 +76,7 @@ def rules_command(
             click.echo(line)
     if html_path is not None:
         # Imported here, since templates take time to import.
-        from model_check.web.pages.pages import write_rules
+        from model_check.pages.pages import write_rules
 
         with saving(html_path):
             write_rules(html_path)
@@ -175,7 +175,8 @@ def necessary_command(
     Exit codes: 0 the same breaks as raft-ref rules says; 1 something else; 2 usage; 4 inconclusive:
     a budget ran out.
     """
-    chosen, deadline = with_ids(ids, RULES_BY_ID, "rule", "rules"), deadline_of(max_seconds)
+    chosen = with_ids(ids, RULES_BY_ID, "rule", "rules")
+    deadline = deadline_of(max_seconds)
     if ids and (timed := [each.id for each in chosen if each.group == "timer"]):
         raise click.UsageError(f"no search shows the need for {timed[0]}: choose another rule")
     chosen = [each for each in chosen if each.group != "timer"]

@@ -25,7 +25,7 @@ from model_check.raft.check import RaftReplay, Setup
 from model_check.raft.json_actions import ReportError
 from model_check.raft.mutants.catalogue import ALL_MUTANTS
 from model_check.raft.named_core import NamedCore
-from model_check.runs.healing.replay import replay_healed
+from model_check.simulator.healing.replay import replay_healed
 from model_check.stepped.protocol.schedule import Schedule, parse_schedule
 from model_check.stepped.schedules.parser import ScheduleError, parse_text_schedule
 from model_check.stepped.schedules.steps import TextSchedule
@@ -127,7 +127,9 @@ def report_in(data: bytes, path: Path, replayed: ReplayedCore) -> SavedReport:
 
 def replay_saved(saved: SavedReport) -> RaftReplay:
     """Take the run of a report again. The fault-free phase of a stall is generated anew."""
-    setup, actions, healing = saved.setup, saved.actions, saved.violation.healing
+    setup = saved.setup
+    actions = saved.actions
+    healing = saved.violation.healing
     if healing is None:
         return replay(setup.system(), actions)
     return replay_healed(setup, actions[: healing.begins], healing.down, healing.workload)

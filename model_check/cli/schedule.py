@@ -14,6 +14,8 @@ from pathlib import Path
 
 import click
 
+from model_check.building.known_bugs import KnownBug, libraries_with_schedule
+from model_check.building.target import Target
 from model_check.cli.answers import give_answer
 from model_check.cli.baseline import BaselineOptions
 from model_check.cli.command import LongCommand
@@ -38,8 +40,6 @@ from model_check.stepped.schedules.parser import parse_text_schedule
 from model_check.stepped.schedules.steps import TextSchedule
 from model_check.stepped.schedules.writer import core_schedule_text
 from model_check.stepped.setup import AdapterSetup
-from model_check.targets.known_bugs import KnownBug, libraries_with_schedule
-from model_check.targets.target import Target
 from spec.properties import PROPERTY_NAMES
 
 _file_argument = click.argument(
@@ -74,7 +74,8 @@ def schedule_command(judged: _ScheduleOptions, /, *, path: Path) -> int:
     path = schedule_path(path, judged.adapter.target)
     schedule = read_run(path, judged.replayed)
     if isinstance(schedule, SavedReport):
-        saved, run = schedule, replay_saved(schedule)
+        saved = schedule
+        run = replay_saved(schedule)
         if run.not_enabled is not None:
             return give_answer(replay_answer(saved, run, "inconclusive"))
         schedule = parse_text_schedule(core_schedule_text(saved.setup, run))
@@ -84,7 +85,8 @@ def schedule_command(judged: _ScheduleOptions, /, *, path: Path) -> int:
     judged = replace(judged, adapter=replace(judged.adapter, command=mutant_adapter.COMMAND))
     if isinstance(schedule, Schedule):
         raise click.UsageError(f"{path} has the payloads of an adapter: name it after --")
-    schedule, setup = judged.replayed.of_schedule(schedule, path), judged.setup_within(Bounds())
+    schedule = judged.replayed.of_schedule(schedule, path)
+    setup = judged.setup_within(Bounds())
     options = schedule.options | dict(setup.adapter.options)
     with as_usage_error():
         mutant_adapter.configured(schedule.servers, options, schedule.voters)
@@ -116,7 +118,8 @@ def conform_replay_command(
     Exit codes: 0 it no longer violates anything, 1 it still does, 2 usage error, 3 the adapter
     failed, 4 inconclusive: the implementation does not take the run to its end.
     """
-    target, sinks = judged.adapter.target, judged.sinks
+    target = judged.adapter.target
+    sinks = judged.sinks
     if target.has_threads:
         from model_check.cli.conform_threads import replay_threads  # few replays need it
 
@@ -161,7 +164,8 @@ def schedule_path(argument: Path, target: Target) -> Path:
     Raises:
         click.ClickException: if it is a bare name of neither. The message lists the schedules.
     """
-    name, shipped = str(argument), target.schedules
+    name = str(argument)
+    shipped = target.schedules
     is_path = name == "-" or name != argument.name or os.path.lexists(name)
     if not shipped and not is_path and (owners := libraries_with_schedule(name)):
         remedy = f"for the known bug of that name, add --library {' or '.join(owners)}"

@@ -6,8 +6,8 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import TypeVar
 
 from model_check.cli.status_line import live_progress
-from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.explore import Budget, Figures
+from model_check.support.deadline import Deadline, enforced
 
 Q = TypeVar("Q")
 A = TypeVar("A")

@@ -14,11 +14,11 @@ from model_check.cli.options.usage import given, refuse
 from model_check.cli.options.values import CountOption
 from model_check.cli.series import in_turn
 from model_check.cli.status_line import live_status
-from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.distributed.pool import ActorExecutor, actor_pool
 from model_check.kernel.explore import Budget, Figures, ignore
 from model_check.kernel.means import ADDRESS_HELP
-from raft_ref.entry.systems import require
+from model_check.support.deadline import Deadline, enforced
+from raft_ref.support.systems import require
 
 Q = TypeVar("Q")
 A = TypeVar("A")

@@ -18,9 +18,9 @@ from typing import TYPE_CHECKING, NamedTuple
 import click
 
 from model_check.cli.verbose import is_verbose
-from model_check.kernel.deadline import COMPILING, RESUMING, Deadline
 from model_check.stepped.protocol.speed import SPEED
-from raft_ref.files.text import shortened
+from model_check.support.deadline import COMPILING, RESUMING, Deadline
+from raft_ref.support.text import shortened
 
 # Every command imports this module, so what takes long to import is imported where it is used.
 if TYPE_CHECKING:
@@ -79,7 +79,8 @@ def _status_lines(status: object) -> Iterator[Callable[[object], None]]:
 @contextmanager
 def periodic_lines(status: object) -> Iterator[Callable[[object], None]]:
     """Print the latest status at intervals, which count from the start of the command."""
-    latest, ended = deque([status], maxlen=1), threading.Event()
+    latest = deque([status], maxlen=1)
+    ended = threading.Event()
     context = click.get_current_context(silent=True)
     started = (context.find_object(float) if context else None) or time.monotonic()
 

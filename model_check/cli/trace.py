@@ -21,14 +21,14 @@ from model_check.cli.options.usage import given
 from model_check.cli.output import readable
 from model_check.cli.status_line import live_bar
 from model_check.cli.verbose import verbose_option
-from model_check.kernel.deadline import enforced
 from model_check.output.answer import Answer
-from model_check.recorded.traces.answer import trace_answer
-from model_check.recorded.traces.fallbacks import judge_with_fallbacks
-from model_check.recorded.traces.files import TraceFormat, read_trace
-from model_check.recorded.traces.migration import with_note_on_claims
-from model_check.recorded.traces.report import malformed_report, trace_report
-from model_check.recorded.traces.steps import TraceError
+from model_check.support.deadline import enforced
+from model_check.trace.answer import trace_answer
+from model_check.trace.fallbacks import judge_with_fallbacks
+from model_check.trace.files import TraceFormat, read_trace
+from model_check.trace.migration import with_note_on_claims
+from model_check.trace.report import malformed_report, trace_report
+from model_check.trace.steps import TraceError
 from spec.monitor.fallbacks import fallbacks_for, with_conditional
 from spec.monitor.profiles import ETCD, PAPER, PROFILES, Profile
 

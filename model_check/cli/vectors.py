@@ -71,7 +71,8 @@ def vectors_command(
     """
     if subcommand_follows(context):
         return 0
-    directory, bounds = options.directory, options.bounds
+    directory = options.directory
+    bounds = options.bounds
     if directory is None:
         raise click.UsageError("give --out DIR to write a suite, or check DIR to check one")
     if bounds.servers > MOST_SERVERS:

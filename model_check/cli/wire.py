@@ -15,11 +15,11 @@ from model_check.cli.options.untested import untested_option
 from model_check.cli.output import readable
 from model_check.cli.status_line import live_status
 from model_check.cli.verbose import verbose_option
-from model_check.kernel.deadline import enforced
-from model_check.recorded.wire.answer import wire_answer
-from model_check.recorded.wire.corrections import FieldCorrections, read_corrections
-from model_check.recorded.wire.files import check_wire_file
-from model_check.recorded.wire.report import WireVerdict, wire_report
+from model_check.support.deadline import enforced
+from model_check.wire.answer import wire_answer
+from model_check.wire.corrections import FieldCorrections, read_corrections
+from model_check.wire.files import check_wire_file
+from model_check.wire.report import WireVerdict, wire_report
 
 fields_option = click.option(
     "--fields",
@@ -62,7 +62,8 @@ def wire_command(
 
     Exit codes: 0 conforms, 1 violates, 2 usage or malformed input, 4 inconclusive.
     """
-    corrections, deadline = corrections_in(fields_path), deadline_of(max_seconds)
+    corrections = corrections_in(fields_path)
+    deadline = deadline_of(max_seconds)
     wires: list[WireVerdict] = []
     try:
         with live_status("judging") as update, enforced(deadline):

@@ -11,7 +11,6 @@ import msgspec
 
 from model_check.adequacy import OF_RECORDING, OF_SERVICE, Adequacy, adequacy
 from model_check.cluster.history import as_history, miscounts
-from model_check.kernel.deadline import Deadline
 from model_check.linearizability.check import (
     NO_SUCCESS,
     InconclusiveHistory,
@@ -25,9 +24,10 @@ from model_check.linearizability.explanation import explain, headline
 from model_check.linearizability.format import AnyOperationLine, as_line
 from model_check.linearizability.models import KeyValueStore
 from model_check.linearizability.vacuity import history_milestones
-from model_check.recorded.traces.judge import judge_trace
-from model_check.recorded.traces.steps import TraceError
-from model_check.recorded.traces.whole import Trace
+from model_check.support.deadline import Deadline
+from model_check.trace.judge import judge_trace
+from model_check.trace.steps import TraceError
+from model_check.trace.whole import Trace
 from raft_ref.cluster.history import RecordedOperation
 from raft_ref.cluster.workload import COUNTING
 from raft_ref.types import NodeId
@@ -76,7 +76,8 @@ def no_errors(errors: Mapping[NodeId, str]) -> ClusterJudgement:
     question = "no server stops with an error"
     for server, error in errors.items():
         lines = error.splitlines()
-        reason, details = f"S{server} stopped: {lines[-1]}", tuple(lines[:-1])
+        reason = f"S{server} stopped: {lines[-1]}"
+        details = tuple(lines[:-1])
         return ClusterJudgement(question, "violated", reason, details)
     return ClusterJudgement(question, "holds", "all stops were planned")
 

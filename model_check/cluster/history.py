@@ -55,7 +55,8 @@ def miscounts(operations: Iterable[RecordedOperation]) -> Iterator[str]:
 
 
 def _as_operation(operation: RecordedOperation) -> KeyValueOperation:
-    client, action = str(operation.client), _action(operation.words)
+    client = str(operation.client)
+    action = _action(operation.words)
     if operation.certainty == "unknown":
         return Pending(client, action, operation.start)
     result = _result(operation.reply)

@@ -19,10 +19,10 @@ from model_check.cluster.checks import (
     overall,
 )
 from model_check.cluster.history import write_history
-from model_check.kernel.worker_processes import leaving_interrupts_to_the_parent, workers
-from model_check.recorded.traces.native import reader
-from model_check.recorded.traces.steps import Place, PlacedLines
-from model_check.recorded.traces.whole import Trace
+from model_check.support.worker_processes import leaving_interrupts_to_the_parent, workers
+from model_check.trace.native import reader
+from model_check.trace.steps import Place, PlacedLines
+from model_check.trace.whole import Trace
 from raft_ref.cluster.history import RecordedOperation
 from raft_ref.cluster.server.operations import execute
 from raft_ref.cluster.simulation import SimulationOutcome, SimulationScale, simulate
@@ -155,7 +155,8 @@ class Total:
 
 def run_and_judge(series: Series, seed: int) -> CheckedRun:
     """Run and check one simulation."""
-    outcome, judges_traces = simulate(seed, series.scale), series.judges_traces(seed)
+    outcome = simulate(seed, series.scale)
+    judges_traces = series.judges_traces(seed)
     counts: Counter[str] = Counter(each.certainty for each in outcome.history)
     counts.update(asdict(outcome.metrics), traces=int(judges_traces))
     found = [*judgements(outcome, judges_traces=judges_traces)]
@@ -167,7 +168,8 @@ def run_and_judge(series: Series, seed: int) -> CheckedRun:
 
 def run_and_judge_all(series: Series, jobs: int) -> Iterator[CheckedRun]:
     """Run and check all, in the order of their seeds, up to the first violation."""
-    seeds, work = range(series.seed, series.seed + series.runs), partial(run_and_judge, series)
+    seeds = range(series.seed, series.seed + series.runs)
+    work = partial(run_and_judge, series)
     with workers(jobs) as pool:
         results: Iterator[CheckedRun]
         if jobs == 1:

@@ -17,7 +17,7 @@ from model_check.cluster.checks import (
     linearizable,
     no_errors,
 )
-from model_check.recorded.traces.files import read_trace
+from model_check.trace.files import read_trace
 from raft_ref.cluster.history import RecordedOperation
 from raft_ref.cluster.server.commands import Words, as_commands
 from raft_ref.cluster.server.replies import Count, Done

@@ -14,7 +14,7 @@ from typing import TypeVar
 
 from model_check.findings.baseline_file import NewEntry
 from model_check.findings.signature import Baseline
-from model_check.kernel.deadline import Deadline
+from model_check.support.deadline import Deadline
 
 _ResultT = TypeVar("_ResultT")
 
@@ -44,7 +44,8 @@ class GivenBaseline:
         at most ``most_updates`` times; ``say`` tells the user if the file is not up to date in the
         end.
         """
-        result, path = check(self.entries), self.path
+        result = check(self.entries)
+        path = self.path
         if self.extend is None:
             return result
         for _ in range(most_updates):

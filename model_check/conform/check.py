@@ -14,6 +14,9 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
+from model_check.building.base import BuiltBase
+from model_check.building.session import BuildSession
+from model_check.building.target import Target, target_of
 from model_check.conform.first_sight import FirstSightings
 from model_check.conform.known_bugs import bugs_to_pass_over, with_names
 from model_check.conform.locations import LocatingSchedule
@@ -23,7 +26,6 @@ from model_check.conform.options import CheckOptions
 from model_check.conform.outcome import BaselineUse, BaseResult, CheckOutcome
 from model_check.conform.stepped import PlanRun, SteppedOutcome, outcome_of_failure, outcome_of_plan
 from model_check.findings.signature import Baseline
-from model_check.kernel.deadline import Deadline
 from model_check.plan.adapter.subject import AdapterSubject, adapter_subject
 from model_check.plan.baseline import entries_of_plan
 from model_check.plan.checking import PlanProgress, check_by_plan
@@ -35,9 +37,7 @@ from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.schedules.writer import schedule_text
 from model_check.stepped.self_test.fixed_size import declared_size
 from model_check.stepped.setup import AdapterSetup
-from model_check.targets.base import BuiltBase
-from model_check.targets.session import BuildSession
-from model_check.targets.target import Target, target_of
+from model_check.support.deadline import Deadline
 
 MOST_UPDATES = 8
 """The maximum number of times that the plan is repeated after additions to the baseline."""
@@ -193,7 +193,8 @@ def _show_finding(
     found: SearchFinding[ReplayedViolation],
 ) -> None:
     """Add a finding to the ``sightings``. Its replay names the user's ``adapter``."""
-    setup, name = replace(setup, adapter=adapter), f"{found.names[0]}.txt"
+    setup = replace(setup, adapter=adapter)
+    name = f"{found.names[0]}.txt"
     run = schedule_text(setup, found.counterexample.run).encode()
     sightings.add(
         f"a violation of {found.names[0]}", name, run, [*sightings.replay_command(setup, name)]

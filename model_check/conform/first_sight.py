@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from model_check.stepped.setup import AdapterSetup
-from raft_ref.files.text import printable
+from raft_ref.support.text import printable
 
 _CLEAR_LINE = "\r\x1b[K"
 

@@ -21,6 +21,15 @@ from dataclasses import replace
 from functools import partial
 from typing import TypeAlias
 
+from model_check.building.errors import TargetError
+from model_check.building.known_bugs import (
+    KnownBug,
+    matching_bugs,
+    races_before,
+    without_chance_races,
+)
+from model_check.building.session import BuildSession
+from model_check.building.target import Target, target_of
 from model_check.findings.base import kind_of
 from model_check.findings.consequence import CASCADING_VIOLATIONS, DATA_DAMAGE, Consequence
 from model_check.findings.grouping import ViolationGroup, grouped, numbered
@@ -28,28 +37,19 @@ from model_check.findings.known import KnownMatch, unknown_first
 from model_check.findings.races import accepts
 from model_check.findings.settings import SettingValue
 from model_check.findings.signature import Signature
-from model_check.kernel.deadline import Deadline
 from model_check.plan.adapter.subject import AdapterSubject
 from model_check.plan.checking import PlanSettings
 from model_check.plan.consequences import CUT_SHORT
 from model_check.plan.known import BugsOfRelease, signatures_to_explain
 from model_check.plan.results import SearchFinding
 from model_check.plan.verdict import PlanResult
-from model_check.runs.against.comparison import BaseComparison
+from model_check.simulator.against.comparison import BaseComparison
 from model_check.stepped.confirming.finding import ReplayedViolation
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.servers.against import comparison_with
 from model_check.stepped.setup import AdapterSetup
-from model_check.targets.errors import TargetError
-from model_check.targets.known_bugs import (
-    KnownBug,
-    matching_bugs,
-    races_before,
-    without_chance_races,
-)
-from model_check.targets.session import BuildSession
-from model_check.targets.target import Target, target_of
+from model_check.support.deadline import Deadline
 
 _Cause: TypeAlias = ViolationGroup[SearchFinding[ReplayedViolation]]
 
@@ -61,8 +61,11 @@ class BugNames:
         self, target: Target, settings: Adapter, session: BuildSession, deadline: Deadline
     ) -> None:
         self._built = partial(target.release, settings=settings, session=session)
-        self._is_tested, self._unusual = target.is_tested, target.unusual_conditions
-        self._bugs, self._say, self._deadline = target.possible_bugs, session.say, deadline
+        self._is_tested = target.is_tested
+        self._unusual = target.unusual_conditions
+        self._bugs = target.possible_bugs
+        self._say = session.say
+        self._deadline = deadline
         self._commands: dict[str, tuple[str, ...]] = {}
         """The adapters of releases by version; empty for a release that cannot be built."""
 
@@ -149,7 +152,8 @@ def bugs_to_pass_over(
     on their consequences. For a checkout, this builds the newest tested release."""
     if setup.base or (plan.depth, plan.fail_on) != ("quick", "any"):
         return None
-    target, release = target_of(setup.adapter), tuple[str, ...]()
+    target = target_of(setup.adapter)
+    release = tuple[str, ...]()
     may_need_no_release = plan.stop_at_first or bool(setup.baseline)
     if (may_need_no_release and not target.is_tested) or not (found := target.reference_release()):
         return None
@@ -186,7 +190,8 @@ def with_names(
 
 def _named(names: BugNames, subject: AdapterSubject, deadline: Deadline, cause: _Cause) -> _Cause:
     """Return ``cause`` with its known bugs, and their recorded consequence if none was sought."""
-    consequence, findings = _consequence_of(cause), cause.findings
+    consequence = _consequence_of(cause)
+    findings = cause.findings
     signatures = [pair for finding in findings for pair in names.to_explain(finding)]
     is_inferred = [found for found, _ in signatures] != _signatures_of(cause)
     is_shown_by = partial(_are_shown_by, findings, subject, deadline, is_exact=is_inferred)

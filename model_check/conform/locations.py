@@ -17,22 +17,22 @@ from typing import Any, TypeVar
 
 from msgspec import structs
 
+from model_check.building.base import BuiltBase
+from model_check.building.errors import TargetError
+from model_check.building.session import BuildSession
+from model_check.building.target import target_of
 from model_check.conform.observer import CheckObserver
 from model_check.conform.outcome import CheckOutcome
 from model_check.conform.stepped import SteppedOutcome, blamed_steps
 from model_check.findings.location import CauseLocation
-from model_check.kernel.deadline import Deadline, OutOfTime, enforced
-from model_check.kernel.stop_reason import limit_of
+from model_check.locating.locator import Locator
+from model_check.locating.stepped_evidence import SteppedRecorder
 from model_check.stepped.confirming.finding import ReplayedViolation
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.protocol.speed import SPEED
 from model_check.stepped.setup import AdapterSetup
-from model_check.targets.base import BuiltBase
-from model_check.targets.errors import TargetError
-from model_check.targets.locating.locator import Locator
-from model_check.targets.locating.stepped_evidence import SteppedRecorder
-from model_check.targets.session import BuildSession
-from model_check.targets.target import target_of
+from model_check.support.deadline import Deadline, OutOfTime, enforced
+from model_check.support.stop_reason import limit_of
 
 _OutcomeT = TypeVar("_OutcomeT", bound=CheckOutcome[Any, Any])
 
@@ -53,7 +53,8 @@ def with_locations(
 ) -> _OutcomeT:
     """Return ``outcome`` with the ``locations`` that can be found within the rest of the budget.
     An error or an interrupt only ends locating: the verdict stands, and the outcome says why."""
-    found, reason = dict[int, CauseLocation](), ""
+    found = dict[int, CauseLocation]()
+    reason = ""
     try:
         with enforced(deadline and deadline.with_overtime()):
             for location in locations:
@@ -93,8 +94,11 @@ class LocatingSchedule:
         observer: CheckObserver,
         base: BuiltBase | None,
     ) -> None:
-        self.adapter, self._target = setup.adapter, target_of(setup.adapter)
-        self._session, self._observer, self._base = session, observer, base
+        self.adapter = setup.adapter
+        self._target = target_of(setup.adapter)
+        self._session = session
+        self._observer = observer
+        self._base = base
         self._recorder: SteppedRecorder | None = None
         self._first: tuple[ReplayedViolation, CauseLocation] | None = None
         """The finding that was located early, and its location."""

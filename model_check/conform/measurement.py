@@ -7,12 +7,12 @@ reaches. A `Measurement` is made before the search, which must start the target 
 
 from __future__ import annotations
 
+from model_check.building.base import BuiltBase
+from model_check.building.measuring import ChangeRecorder, CoverageRecorder
+from model_check.building.session import BuildSession
+from model_check.building.target import Target
 from model_check.conform.options import CheckOptions
 from model_check.conform.outcome import ReachedCode
-from model_check.targets.base import BuiltBase
-from model_check.targets.measuring import ChangeRecorder, CoverageRecorder
-from model_check.targets.session import BuildSession
-from model_check.targets.target import Target
 
 
 class Measurement:
@@ -27,7 +27,8 @@ class Measurement:
     def __init__(
         self, target: Target, options: CheckOptions, base: BuiltBase | None, session: BuildSession
     ) -> None:
-        settings, path = options.settings, options.coverage_path
+        settings = options.settings
+        path = options.coverage_path
         self._coverage = CoverageRecorder(target, settings, path, session) if path else None
         self._changes: ChangeRecorder | None = None
         if base is not None:

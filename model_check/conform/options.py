@@ -8,13 +8,13 @@ from pathlib import Path
 
 from model_check.conform.baseline import GivenBaseline
 from model_check.conform.first_sight import FirstSightings
-from model_check.kernel.deadline import Deadline
 from model_check.plan.checking import PlanSettings
 from model_check.plan.search import PlannedSearch
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.process import STEP_TIMEOUT
+from model_check.support.deadline import Deadline
 from spec.monitor.profiles import Profile
 
 

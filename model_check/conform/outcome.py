@@ -11,6 +11,8 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from typing import Generic, Literal, NamedTuple, TypeAlias, TypeVar
 
+from model_check.building.coverage.meter import CodeCoverage
+from model_check.building.target import Target
 from model_check.findings.availability import AvailabilityLimit
 from model_check.findings.base import OldEvidence, OldViolations
 from model_check.findings.consequence import rank
@@ -19,8 +21,6 @@ from model_check.findings.location import CauseLocation
 from model_check.findings.signature import Baseline, Signature
 from model_check.output.verdicts import Status
 from model_check.stepped.protocol.process import AdapterFailed
-from model_check.targets.coverage.meter import CodeCoverage
-from model_check.targets.target import Target
 
 WorkT = TypeVar("WorkT")
 

@@ -15,6 +15,7 @@ from dataclasses import replace
 from functools import partial
 from typing import TypeVar
 
+from model_check.building.target import target_of
 from model_check.conform.outcome import BaselineUse, CheckOutcome
 from model_check.conform.stepped import (
     RepeatedRun,
@@ -25,7 +26,6 @@ from model_check.conform.stepped import (
 )
 from model_check.findings.promises import promise_label_in
 from model_check.findings.signature import Baseline
-from model_check.kernel.deadline import Deadline
 from model_check.raft.bounds import Bounds
 from model_check.stepped.confirming.accepted import ReplayBaseline
 from model_check.stepped.confirming.determinism import RunInputs, first_difference
@@ -39,7 +39,7 @@ from model_check.stepped.schedules.interpreter import PlayedSchedule, play_sched
 from model_check.stepped.schedules.steps import TextSchedule
 from model_check.stepped.servers.simplest import simplest_settings
 from model_check.stepped.setup import AdapterSetup
-from model_check.targets.target import target_of
+from model_check.support.deadline import Deadline
 from spec.monitor.fallbacks import fallbacks_for
 from spec.monitor.profiles import Profile
 
@@ -58,7 +58,8 @@ def replay(
 ) -> SteppedOutcome:
     """Play ``schedule`` on its `scheduled_setup`, past the findings that ``baseline`` accepts.
     ``limit`` decides which deviations the check may allow by itself."""
-    saved, accepted = saved_label(schedule), ReplayBaseline(baseline)
+    saved = saved_label(schedule)
+    accepted = ReplayBaseline(baseline)
     try:
         if isinstance(schedule, Schedule) and saved == DETERMINISM:
             return _on_several_processes(setup, schedule)
@@ -123,7 +124,8 @@ def with_simplest_settings(outcome: SteppedOutcome) -> SteppedOutcome:
 
 def scheduled_setup(schedule: Schedule | TextSchedule, named: AdapterSetup) -> AdapterSetup:
     """The setup of ``schedule``, with the adapter, properties and rules of the command line."""
-    network, adapter = schedule.network, named.adapter
+    network = schedule.network
+    adapter = named.adapter
     return replace(
         named,
         adapter=replace(

@@ -16,7 +16,6 @@ from model_check.conform.observer import CheckObserver
 from model_check.conform.outcome import BaselineUse
 from model_check.conform.stepped import SteppedOutcome, outcome_of_failure, outcome_of_search
 from model_check.findings.signature import Baseline
-from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.explore import Budget
 from model_check.kernel.means import Means
 from model_check.plan.baseline import entries_of_runs
@@ -26,6 +25,7 @@ from model_check.stepped.play.campaign import Campaign, run_campaign
 from model_check.stepped.play.selection import RunSelection
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.setup import AdapterSetup
+from model_check.support.deadline import Deadline, enforced
 from spec.monitor.fallbacks import fallbacks_for, with_conditional
 from spec.monitor.profiles import Profile
 

@@ -12,13 +12,15 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple, TypeAlias
 
+from model_check.building.known_bugs import KnownBug
+from model_check.building.target import target_of
 from model_check.conform.outcome import CheckOutcome
 from model_check.findings.consequence import CONSEQUENCES, rank
 from model_check.findings.grouping import ViolationGroup, grouped, numbered, sharing_blame
 from model_check.findings.settings import SettingValue
 from model_check.plan.adapter.subject import AdapterSubject
 from model_check.plan.verdict import PlanResult
-from model_check.runs.consequences.dependence import BlamedBreaches, blamed_breaches
+from model_check.simulator.consequences.dependence import BlamedBreaches, blamed_breaches
 from model_check.stepped.confirming.determinism import diagnosed
 from model_check.stepped.confirming.finding import ReplayedViolation, monitored_steps, verdict_on
 from model_check.stepped.confirming.result import ReplayResult
@@ -27,8 +29,6 @@ from model_check.stepped.play.campaign import Campaign
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.schedules.interpreter import PlayedSchedule
 from model_check.stepped.setup import AdapterSetup
-from model_check.targets.known_bugs import KnownBug
-from model_check.targets.target import target_of
 
 
 class PlanRun(NamedTuple):

@@ -1,12 +1,12 @@
 """Checks a Raft that owns its threads, and repeats single runs of it.
 
 Such a Raft cannot be stepped. A *harness*, a program built with it, runs a whole cluster under
-random faults that a seed chooses, and `model_check.recorded.threaded` checks what each run records.
+random faults that a seed chooses, and `model_check.world` checks what each run records.
 `ThreadedCheck.check` starts that search and turns its result into an outcome: it names the known
 bugs, updates the baseline, and locates crashes in the source. `replay_seed` and `replay_bug` do
 less: they repeat one run, or look for one known bug.
 
-The harness of a user's own Raft is the *world* (`model_check.recorded.threaded.world`). Its runs
+The harness of a user's own Raft is the *world* (`model_check.world.judges`). Its runs
 can be saved, which `replay_file` repeats, and made without faults, which `self_test` does.
 """
 
@@ -26,6 +26,12 @@ from typing import TypeAlias
 
 from msgspec import structs
 
+from model_check.building.base import BuiltBase
+from model_check.building.coverage.meter import hits_files
+from model_check.building.errors import TargetError
+from model_check.building.known_bugs import KnownBug, signatures_of
+from model_check.building.session import BuildSession
+from model_check.building.target import Target
 from model_check.conform.known_bugs import BugNames
 from model_check.conform.locations import with_locations
 from model_check.conform.measurement import Measurement
@@ -43,17 +49,21 @@ from model_check.findings.location import CauseLocation
 from model_check.findings.races import accepts
 from model_check.findings.settings import settings_phrase
 from model_check.findings.signature import Signature
-from model_check.kernel.deadline import Deadline, enforced
-from model_check.recorded.threaded.against import ThreadedBase
-from model_check.recorded.threaded.calm import CALM_RUNS, Calibration, calibrated
-from model_check.recorded.threaded.controls import control_results
-from model_check.recorded.threaded.evidence import can_locate, threaded_evidence
-from model_check.recorded.threaded.examples.saved import Replay, SavedRun, saved_text
-from model_check.recorded.threaded.functions import has_snapshots, unshared_functions
-from model_check.recorded.threaded.harness import Harness
-from model_check.recorded.threaded.replay import replay_saved
-from model_check.recorded.threaded.runs import HarnessRun, RunManner, run_and_check
-from model_check.recorded.threaded.search import (
+from model_check.locating.locator import Locator
+from model_check.support.advice import Advice
+from model_check.support.deadline import Deadline, enforced
+from model_check.world.against import ThreadedBase
+from model_check.world.calm import CALM_RUNS, Calibration, calibrated
+from model_check.world.controls import control_results
+from model_check.world.evidence import can_locate, threaded_evidence
+from model_check.world.examples.saved import Replay, SavedRun, saved_text
+from model_check.world.functions import has_snapshots, unshared_functions
+from model_check.world.harness import Harness
+from model_check.world.judges.dependency_bugs import dependency_bug_of
+from model_check.world.judges.notes import Omission
+from model_check.world.replay import replay_saved
+from model_check.world.runs import HarnessRun, RunManner, run_and_check
+from model_check.world.search import (
     RUNS,
     WORLD_RUNS,
     ThreadedResult,
@@ -61,19 +71,10 @@ from model_check.recorded.threaded.search import (
     findings_of_seed,
     search_runs,
 )
-from model_check.recorded.threaded.tally import SimilarViolations
-from model_check.recorded.threaded.world.dependency_bugs import dependency_bug_of
-from model_check.recorded.threaded.world.notes import Omission
-from model_check.support.advice import Advice
-from model_check.targets.base import BuiltBase
-from model_check.targets.coverage.meter import hits_files
-from model_check.targets.errors import TargetError
-from model_check.targets.known_bugs import KnownBug, signatures_of
-from model_check.targets.locating.locator import Locator
-from model_check.targets.session import BuildSession
-from model_check.targets.target import Target
+from model_check.world.tally import SimilarViolations
 
-_CALM, _CONTROLS = "making runs without faults", "making control runs"
+_CALM = "making runs without faults"
+_CONTROLS = "making control runs"
 _WORLD_UNUSUAL = frozenset({LOST_WRITE})
 """The loss of unsynced data shows as almost any violation, as a race does."""
 _MOST_UPDATES = 8
@@ -152,7 +153,8 @@ class ThreadedCheck:
         search = replace(self._search(1), harness=harness, shortens=False)
         work = ThreadedWork(result=self._named_result(search), is_one_seed=True, wire_doubt=doubt)
         if harness.is_world:  # a search keeps no output of a run without findings
-            manner, directory = RunManner(is_detailed=True), self.session.scratch()
+            manner = RunManner(is_detailed=True)
+            directory = self.session.scratch()
             run = run_and_check(
                 harness, search.seed, directory, frozenset(), search.options, manner
             )
@@ -165,7 +167,8 @@ class ThreadedCheck:
         Raises:
             UnknownBase: if it is an upgrade from a base that is not there.
         """
-        search, base = self._search(1), None
+        search = self._search(1)
+        base = None
         harness = saved.harness_from(search.harness)
         if saved.base:
             base = self.target.base(saved.base, self.options.settings, self.session)
@@ -202,7 +205,8 @@ class ThreadedCheck:
 
     @cached_property
     def _harness(self) -> Harness:
-        harness, options = Harness(self.target.command(self.session)), self.options
+        harness = Harness(self.target.command(self.session))
+        options = self.options
         if not self.target.runs_in_world:
             return harness
         harness = replace(harness, is_world=True, is_program=self.target.is_program)
@@ -215,7 +219,8 @@ class ThreadedCheck:
     def _calibrated(self, base: BuiltBase | None) -> Calibration:
         """Return the harness without the rules for which its messages are probably misread, and
         the evidence. A rule that the ``base`` keeps is not in doubt, but broken by the change."""
-        harness, options = self._harness, dict(self.options.settings.options)
+        harness = self._harness
+        options = dict(self.options.settings.options)
         if not harness.is_world:
             return Calibration(harness)
         deadline = self.options.deadline()
@@ -233,7 +238,8 @@ class ThreadedCheck:
         the messages costs the pass, too."""
         if not result.scope or any(it.fails for it in result.causes):
             return result
-        controls, deadline = [], self.options.deadline()
+        controls = []
+        deadline = self.options.deadline()
         try:
             if not result.inconclusive_reasons:
                 with self.observer.status(_CONTROLS), enforced(deadline), deadline.phase(_CONTROLS):
@@ -262,7 +268,8 @@ class ThreadedCheck:
         """Show and save the first run of ``group``, the search's run of this ``number``."""
         if not (sightings := self.options.sightings):
             return
-        run, finding = group.run, group.finding
+        run = group.run
+        finding = group.finding
         compared = f", not yet compared with {search.base.name}" if search.base else ""
         if known := dependency_bug_of(finding.signature, search.harness.program):
             compared += f" ({known_text(known)})"
@@ -319,10 +326,8 @@ class ThreadedCheck:
         them accepted. Only an entry with files changes the runs, which are then made again."""
         if (extend := self.options.baseline.extend) is None or updates > _MOST_UPDATES:
             return result
-        search, groups = (
-            result.search,
-            [group for cause in result.causes for group in cause.findings],
-        )
+        search = result.search
+        groups = [group for cause in result.causes for group in cause.findings]
         added: list[NewEntry] = []
         for group in groups:
             entry = group.baseline_entry(result.run_counts)
@@ -386,7 +391,8 @@ class ThreadedCheck:
             if causes := [cause for cause in own if can_locate(cause.worst)]:
                 build = self.target.probed_for_locating(self.options.settings, self.session)
                 with self.observer.status("locating the findings in the source") as update:
-                    harness, scratch = outcome.work.result.search.harness, self.session.scratch()
+                    harness = outcome.work.result.search.harness
+                    scratch = self.session.scratch()
                     evidence = threaded_evidence(causes, harness, build, scratch, update)
                     yield from map(Locator(build, base).location, evidence)
 
@@ -409,7 +415,8 @@ def _named(
     group = cause.worst
     if group.exceeded:
         return cause
-    run, found = group.run, replace(group.finding.signature, needs=group.needs)
+    run = group.run
+    found = replace(group.finding.signature, needs=group.needs)
     if of_dependency := dependency_bug_of(found, harness.program):
         return replace(cause, known=of_dependency)
 

@@ -33,8 +33,8 @@ from model_check.raft.check import CheckResult, RaftReplay, Setup
 from model_check.raft.monitored import core_steps
 from model_check.raft.own_core import mutant_named
 from model_check.raft.vacuity import unreached
-from model_check.runs.consequences.dependence import blamed_breaches
-from raft_ref.files.text import listed
+from model_check.simulator.consequences.dependence import blamed_breaches
+from raft_ref.support.text import listed
 from spec.milestones import DESCRIPTIONS
 from spec.monitor.profiles import profile_named
 
@@ -51,7 +51,8 @@ MOST_MILESTONES = 2
 
 def check_answer(result: CheckResult) -> Answer:
     """Return the answer on one exploration: the verdict, the bounds, and any counterexample."""
-    setup, found = result.setup, result.exploration
+    setup = result.setup
+    found = result.exploration
     name = core_name(setup.core, setup.mutant)
     notes = [*_notes(result)]
     answer = Answer(
@@ -78,7 +79,8 @@ def check_answer(result: CheckResult) -> Answer:
 
 def replay_answer(saved: SavedReport, run: RaftReplay, verdict: ReplayVerdict) -> Answer:
     """Return the answer on ``run``, which has replayed the counterexample of a ``saved`` report."""
-    setup, violated = saved.setup, saved.violation.property
+    setup = saved.setup
+    violated = saved.violation.property
     if run.violation is not None:
         explained = explain_run(setup, run)
         is_other = run.violation.property != violated
@@ -174,7 +176,8 @@ def _describe_checks(setup: Setup) -> str:
 
 
 def _rows_on_work(result: CheckResult) -> Iterator[Row]:
-    setup, found = result.setup, result.exploration
+    setup = result.setup
+    found = result.exploration
     if setup.mutant is not None:
         yield "mutant", f"{setup.mutant}: {mutant_named(setup.mutant).title}"
     yield "explored", describe_figures(found)
@@ -201,7 +204,8 @@ def _describe_means(result: CheckResult) -> str:
 
 def _notes(result: CheckResult) -> Iterator[Note]:
     """Yield the notes and warnings on an exploration of a core."""
-    found, bounds = result.exploration, result.setup.bounds
+    found = result.exploration
+    bounds = result.setup.bounds
     profile = profile_named(result.setup.profile)
     yield from warnings(found, result.vacuous)
     yield from notes_on_deviations(profile)
@@ -222,7 +226,8 @@ def _note_on_unreached(missed: Mapping[str, Sequence[str]]) -> Note:
 
     ``missed`` has them by the options with which a run does.
     """
-    described, named = [], []
+    described = []
+    named = []
     for options, names in missed.items():
         needs = f" (needs {options})" if options else ""
         described.append(", ".join(DESCRIPTIONS[name] for name in names) + needs)

@@ -12,7 +12,6 @@ from collections.abc import Callable
 from functools import cache
 from typing import TYPE_CHECKING, TypeAlias
 
-from model_check.kernel.deadline import Deadline
 from model_check.kernel.state_graph import GRAPH_LIMIT, state_graph
 from model_check.raft.system import RaftSystem
 from model_check.stepped.describe import (
@@ -21,6 +20,7 @@ from model_check.stepped.describe import (
     describe_way,
     server_name,
 )
+from model_check.support.deadline import Deadline
 from raft_ref import NodeState, role_name
 
 if TYPE_CHECKING:
@@ -51,7 +51,9 @@ def graph_file(
 
 def _put_into_words(graph: FileGraph) -> None:
     """Replace the data of states and transitions by text, which every format can hold."""
-    action, way, server = cache(describe_action), cache(describe_way), cache(_describe_server)
+    action = cache(describe_action)
+    way = cache(describe_way)
+    server = cache(_describe_server)
     for _, data in graph.nodes(data=True):
         data["in_flight"] = ", ".join(map(way, data.pop("in_flight")))
         for node, state in enumerate(data.pop("states"), start=1):

@@ -136,7 +136,8 @@ class ReplayReport(Report, frozen=True, kw_only=True):
 
 def report(result: CheckResult) -> CheckReport:
     """Return the report of one exploration."""
-    setup, found = result.setup, result.exploration
+    setup = result.setup
+    found = result.exploration
     common = exploration_report("check", result.engine, found, setup.bounds.milestones)
     violation = None
     if found.violation is not None:

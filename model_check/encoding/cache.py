@@ -17,7 +17,8 @@ class BoundedCache(Generic[_K, _V]):
     """
 
     def __init__(self, most: int) -> None:
-        self._most, self._size = most, 0
+        self._most = most
+        self._size = 0
         self._values: dict[_K, _V] = {}
         self.get = self._values.get
 

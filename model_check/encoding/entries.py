@@ -13,7 +13,7 @@ from model_check.encoding.cache import BoundedCache
 from model_check.encoding.decoding import AdapterProtocolError
 from model_check.encoding.values import ConfigurationPart, EntryPart, optional_members
 from raft_ref import Entry
-from raft_ref.files.limits import MAX_EXPANDED
+from raft_ref.support.limits import MAX_EXPANDED
 
 _NUMBERED = re.compile(r"v[1-9][0-9]{0,8}")
 

@@ -253,7 +253,8 @@ def _decoded(
 ) -> Message | None:
     if kind not in decoders:
         return None
-    message_type, fields = ADAPTER_TYPES[kind], decode_strictly(text, decoders[kind])
+    message_type = ADAPTER_TYPES[kind]
+    fields = decode_strictly(text, decoders[kind])
     known: dict[str, object] = {"source": source, "destination": destination}
     if entries := getattr(fields, "entries", None):
         known["entries"] = tuple(map(entry_in, entries))

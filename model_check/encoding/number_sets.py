@@ -14,7 +14,7 @@ from msgspec import Meta
 
 from model_check.encoding.decoding import AdapterProtocolError
 from model_check.encoding.values import Natural
-from raft_ref.files.limits import MAX_EXPANDED
+from raft_ref.support.limits import MAX_EXPANDED
 
 # Not tuple[Natural, Natural]: msgspec 0.23 crashes on that in a union with a constrained number.
 _Pair = Annotated[tuple[Natural, ...], Meta(min_length=2, max_length=2)]

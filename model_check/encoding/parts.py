@@ -159,7 +159,8 @@ def _conversion(shape: Shape) -> _Conversion:
             inner = _conversion(item)
             return inner and (lambda data: None if data is None else inner(data))
         case Array(item) | SetOf(item):
-            collect, convert = tuple if isinstance(shape, Array) else frozenset, _conversion(item)
+            collect = tuple if isinstance(shape, Array) else frozenset
+            convert = _conversion(item)
             return collect if convert is None else lambda data: collect(map(convert, data))
         case Record(value_type):
             return partial(value_of, value_type)

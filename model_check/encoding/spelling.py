@@ -14,7 +14,7 @@ from typing import Any
 from msgspec import inspect
 
 from model_check.inputs.loggers import plain
-from raft_ref.files.text import listed, shortened
+from raft_ref.support.text import listed, shortened
 
 _NUMBER = re.compile(r"-?[0-9]{1,20}")
 _KIND = re.compile(

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from model_check.kernel.stop_reason import StopLimit, limit_of
 from model_check.support.caller import for_caller
+from model_check.support.stop_reason import StopLimit, limit_of
 
 _ADVICE_BY_LIMIT: Mapping[StopLimit | None, str] = {
     "time": f"run it again with a larger {for_caller('budget')}",

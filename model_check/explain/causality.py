@@ -39,7 +39,8 @@ def deliveries_in(moments: Sequence[AnyMoment]) -> dict[int, MessageOrigin]:
     """Return the origin of each delivered message, by the number of the action that delivers it."""
     origins: dict[AnyMessage, tuple[int, int]] = {}
     waiting: dict[AnyMessage, int] = {}
-    in_flight, found = Counter[AnyMessage](), dict[int, MessageOrigin]()
+    in_flight = Counter[AnyMessage]()
+    found = dict[int, MessageOrigin]()
     for number, moment in enumerate(moments, start=1):
         if isinstance(moment.action, Deliver) and (message := moment.action.message) in origins:
             found[number] = MessageOrigin(*origins[message], is_repeat=not in_flight[message])
@@ -151,7 +152,8 @@ def path_from(
     if needs_crash(breach) and (restart := next_restart(moments, breach.action)):
         path.add(restart)
     # Walk backwards. `latest` has each server's last action that happens before the run's last.
-    latest, causes = {moments[-1].node: len(moments)}, set[int]()
+    latest = {moments[-1].node: len(moments)}
+    causes = set[int]()
     for number in range(len(moments), breach.action, -1):
         if number <= latest.get(moments[number - 1].node, 0):
             causes.add(number)
@@ -167,7 +169,8 @@ def earlier_votes(moments: Sequence[AnyMoment], deliveries: dict[int, MessageOri
     last = moments[-1] if moments else None
     if not (last and last.before and last.outcome) or isinstance(last.before.role, Leader):
         return set()
-    elected, votes = last.outcome.state, set[int]()
+    elected = last.outcome.state
+    votes = set[int]()
     for arrival, origin in deliveries.items() if isinstance(elected.role, Leader) else ():
         voter = moments[origin.made - 1].outcome
         vote = voter and (voter.state.current_term, voter.state.voted_for)

@@ -46,7 +46,7 @@ from model_check.output.answer import Finding, Row, Severity
 from model_check.output.rows import count
 from model_check.raft.age import age_of
 from model_check.raft.monitored import core_steps
-from model_check.runs.consequences.dependence import BlamedBreaches
+from model_check.simulator.consequences.dependence import BlamedBreaches
 from model_check.stepped.confirming.finding import monitored_steps
 from model_check.stepped.describe import AnyMoment, AnyReplay
 from model_check.stepped.describe_violation import consequence_of_failure, violation_title
@@ -136,7 +136,8 @@ class ExplainedRun:
     @property
     def consequence_text(self) -> str:
         """The consequence that the run shows; empty if it only breaks a rule."""
-        name, explanation = self._violation.property, self._violation.explanation
+        name = self._violation.property
+        explanation = self._violation.explanation
         if is_promise(name):
             return risk_of([name])
         if self._lesser_consequence:
@@ -163,7 +164,8 @@ class ExplainedRun:
     def finding(self, simplest: Sequence[SettingValue] = ()) -> Finding:
         """Return the run in words. The caller adds the command that replays it. The ``simplest``
         settings with which the violation still occurs, if known, replace those of the run."""
-        violation, settings = self._violation, settings_of(self.run.initial)
+        violation = self._violation
+        settings = settings_of(self.run.initial)
         conditions = "" if self._severity == "minor" else self._describe_conditions()
         summary = self._summary(conditions)
         if settings:  # they tell whom the bug affects
@@ -256,7 +258,8 @@ class ExplainedRun:
 
     def _describe_missed_goal(self, stall: Stall) -> str:
         """Return the goal that a stalled run misses, with a read named as in the run's steps."""
-        goal, read = stall.goal, stall.read
+        goal = stall.goal
+        read = stall.read
         if read is None:
             return goal
         if stall.key != "read-dropped":
@@ -266,7 +269,8 @@ class ExplainedRun:
 
     def _rows(self) -> Iterator[Row]:
         """Yield the labelled rows above the steps: the rule or property, and further evidence."""
-        violation, rules = self._violation, self._rules
+        violation = self._violation
+        rules = self._rules
         if promise := promise_of(violation):
             yield "promise", str(promise)
         is_stall = isinstance(violation, Stall)
@@ -303,7 +307,8 @@ class ExplainedRun:
 
     def _rows_on_other_rules(self) -> Iterator[Row]:
         """Yield the rows on the broken rules beside the blamed one."""
-        candidates, needless = self.blamed.candidates, self.blamed.needless
+        candidates = self.blamed.candidates
+        needless = self.blamed.needless
         if candidates:
             is_stall = isinstance(self._violation, Stall)
             part = "may have caused the stall" if is_stall else "this run needs"
@@ -366,7 +371,9 @@ class ExplainedRun:
 
     def _marks(self) -> dict[int, str]:
         """Return the remarks to print under the decisive steps, by the number of the action."""
-        violation, breach, last = self._violation, self.breach, len(self.run.moments)
+        violation = self._violation
+        breach = self.breach
+        last = len(self.run.moments)
         if isinstance(violation, Stall):
             since = violation.fault or "there are no new faults, only requests of clients"
             marks = {

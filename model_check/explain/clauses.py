@@ -57,7 +57,7 @@ from raft_ref import (
     TransferRequest,
 )
 from raft_ref.disk import WriteCompleted
-from raft_ref.files.text import shortened
+from raft_ref.support.text import shortened
 from spec.describe import members_text
 from spec.observation.answers import ClientAnswer, answers_in
 from spec.observation.extensions.disk import NO_STORAGE_REPORT, storage_of
@@ -73,7 +73,10 @@ from spec.observation.extensions.pulling import (
 )
 from spec.observation.key_value import AppliedCommands, Contents, ReadValue
 
-NOISE, MINOR, USUAL, MAJOR = 0, 2, 4, 7
+NOISE = 0
+MINOR = 2
+USUAL = 4
+MAJOR = 7
 """The scale of weights. For example, a heartbeat is noise, a vote is minor, a leader's append is
 usual, and a restart or a truncation is major."""
 
@@ -134,9 +137,11 @@ def step_clauses(moment: AnyMoment, lateness: StepClause, is_decisive: bool) -> 
         if note := event_note(moment):
             trigger = trigger._replace(text=f"runs {note.partition(': ')[2]}")
         if _is_next_work(event, moment):  # it explains nothing, unless it overtakes other work
-            trigger, is_implied = trigger._replace(weight=NOISE), True
+            trigger = trigger._replace(weight=NOISE)
+            is_implied = True
         if is_decisive and (resumed := resumed_message(moment)):
-            request, source = _message_noun(resumed).text, server_name(resumed.source)
+            request = _message_noun(resumed).text
+            source = server_name(resumed.source)
             effects.insert(0, StepClause(f"goes on handling {request} from {source}"))
     return effects if effects and is_implied and not is_decisive else [trigger, *effects]
 
@@ -151,14 +156,16 @@ def event_note(moment: AnyMoment) -> str:
 
 def _is_next_work(event: AnyEvent, moment: AnyMoment) -> bool:
     """Return whether ``event`` is the adapter's own, and the first that its server lists as due."""
-    custom, before = as_custom(event), moment.before
+    custom = as_custom(event)
+    before = moment.before
     is_first = isinstance(before, ObservedState) and before.due[:1] == (event,)
     return is_first and custom is not None and custom.like is None
 
 
 def _wins_by_waiting(moment: AnyMoment) -> bool:
     """Return whether time that should bring a new election lets a server win in its old term."""
-    before, outcome = moment.before, moment.outcome
+    before = moment.before
+    outcome = moment.outcome
     is_timeout = isinstance(moment.action, Occur) and type(moment.action.event) is ElectionTimeout
     if not (is_timeout and before and outcome) or isinstance(before.role, Leader):
         return False
@@ -303,7 +310,8 @@ def _event_clause(event: AnyEvent) -> StepClause:
 
 def effect_clauses(moment: AnyMoment) -> Iterator[StepClause]:
     """Yield what a step changes and answers: elections, the log, commits, and reads."""
-    before, outcome = moment.before, moment.outcome
+    before = moment.before
+    outcome = moment.outcome
     if before is None or outcome is None or outcome.failure is not None:
         return
     after = outcome.state
@@ -346,7 +354,8 @@ def _election_clauses(
     before: NodeState, after: NodeState, node: int | None
 ) -> Iterator[StepClause]:
     """Yield the changes of role, term and vote: stepping down, and the main other change."""
-    term, vote = after.current_term, after.voted_for
+    term = after.current_term
+    vote = after.voted_for
     is_new_term = term != before.current_term
     is_new_role = is_new_term or type(before.role) is not type(after.role)
     keeps_role = isinstance(after.role, Leader) or storage_of(after).has_stopped
@@ -381,7 +390,8 @@ def _log_clauses(before: NodeState, after: NodeState, *, is_restart: bool) -> It
         yield StepClause(f"drops {_entry_range(base + kept + 1, base + len(old))}", MAJOR, "log")
     if not new[kept:]:
         return
-    entries, last = _entry_range(base + kept + 1, base + len(new)), new[-1]
+    entries = _entry_range(base + kept + 1, base + len(new))
+    last = new[-1]
     if not isinstance(after.role, Leader):
         term = f" of term {last.term}" if new[kept].term == last.term else ""
         if is_restart:
@@ -394,10 +404,13 @@ def _log_clauses(before: NodeState, after: NodeState, *, is_restart: bool) -> It
             if_not_durable=f"holds {entries}{term} in memory only",
         )
         return
-    text, weight, topics = f"appends {entries}", USUAL, "log append commit"
+    text = f"appends {entries}"
+    weight = USUAL
+    topics = "log append commit"
     if last.members is not None:
         text += f" (new members: {members_text(last.members)})"
-        weight, topics = MAJOR, "membership"
+        weight = MAJOR
+        topics = "membership"
     elif len(new) - kept <= MOST_LISTED:
         content = "no-op" if last.payload is NOOP else f"command {shortened(str(last.payload), 20)}"
         text += f" ({content})"

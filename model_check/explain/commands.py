@@ -5,10 +5,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from model_check.building.target import target_of
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.process import STEP_TIMEOUT
 from model_check.stepped.setup import JUDGED_AS_RULES, AdapterSetup
-from model_check.targets.target import target_of
 from spec.properties import RUN_PROPERTIES, WITHOUT_REDIRECTS
 
 
@@ -29,7 +29,8 @@ def explore_command(setup: AdapterSetup, file: str) -> Iterator[str]:
 
 def replay_command(setup: AdapterSetup, file: str) -> Iterator[str]:
     """Yield the words of the command that replays the schedule ``file`` with the same checks."""
-    space, adapter = setup.space, setup.adapter
+    space = setup.space
+    adapter = setup.adapter
     yield from ("raft-ref", "conform", "replay", file)
     for name in chosen_properties(setup):
         yield from ("--property", name)

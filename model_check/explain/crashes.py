@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 
 from model_check.findings.crashes import without_traceback
-from raft_ref.files.text import abridged
+from raft_ref.support.text import abridged
 
 _PLACE = re.compile(
     r"(?<![^\s\"'(])(?P<directory>[^\s\"'()]*/)?"

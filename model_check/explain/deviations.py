@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 
 from model_check.explain.notes import Note
-from raft_ref.files.text import abridged
+from raft_ref.support.text import abridged
 from spec.monitor.profiles import REPLACING, Profile
 
 

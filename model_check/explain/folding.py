@@ -14,10 +14,10 @@ from typing import Any, NamedTuple
 from model_check.findings.stall import Stall
 from model_check.kernel.actions import Occur
 from model_check.kernel.counterexample import Moment
-from model_check.runs.bursts import Burst, bursts_in, units
+from model_check.simulator.bursts import Burst, bursts_in, units
 from model_check.stepped.describe import AnyMoment, AnyReplay, describe_action, event_predicate
 from raft_ref import ClientRequest, ReadRequest
-from raft_ref.files.text import abridged
+from raft_ref.support.text import abridged
 
 
 class ShownMove(NamedTuple):
@@ -78,7 +78,8 @@ def _moves_of_burst(
 
 def _summarize_repeats(moments: Sequence[AnyMoment]) -> str:
     """Return a phrase for many actions of one kind, such as "gets 40 messages from S2"."""
-    count, last = f"{len(moments):,}", moments[-1]
+    count = f"{len(moments):,}"
+    last = moments[-1]
     match moments[0].action, last.action:
         case Occur(event=ClientRequest(first)), Occur(event=ClientRequest(final)):
             return f"gets {count} commands ({abridged(f'{first} to {final}', 60)})"

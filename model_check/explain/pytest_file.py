@@ -18,10 +18,10 @@ from model_check.kernel.actions import Action, Occur
 from model_check.kernel.monitor import Violation
 from model_check.raft.check import RaftReplay, Setup, reference_reach
 from model_check.raft.monitored import core_steps
-from model_check.runs.bursts import counted_texts, counter_in
+from model_check.simulator.bursts import counted_texts, counter_in
 from raft_ref import role_name
 from raft_ref.disk import WriteCompleted
-from raft_ref.files.text import printable
+from raft_ref.support.text import printable
 from spec.monitor.run import rule_violations
 
 
@@ -39,7 +39,8 @@ def as_pytest(setup: Setup, run: RaftReplay) -> str:
     imports = [f"from raft_ref import {names}"] if names else []
     if setup.age is not None:
         imports.insert(0, "from model_check.raft.age import ClusterAge")
-    function, call = "kernel.counterexample import replay", "replay(setup.system(), actions)"
+    function = "kernel.counterexample import replay"
+    call = "replay(setup.system(), actions)"
     if stall is not None:
         function = "runs.healing.replay import replay_healed"
         call = (
@@ -171,7 +172,8 @@ def as_adapter_pytest(runs: Sequence[Redoing], arguments: tuple[str, ...]) -> st
 def _adapter_tests(runs: Sequence[Redoing]) -> Iterator[str]:
     taken: set[str] = set()
     for run in runs:
-        name, number = _test_name(run.violation), 1
+        name = _test_name(run.violation)
+        number = 1
         while name in taken:
             number += 1
             name = f"{_test_name(run.violation)}_{number}"

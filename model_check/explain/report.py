@@ -41,10 +41,13 @@ def _bounds_part(name: str, bounds: Iterable[str]) -> type[Struct]:
 
     A bound that is missing has its default, so that reports from before it existed can be read.
     """
-    types, defaults, options = get_type_hints(Bounds), Bounds(), options_of(Bounds)
+    types = get_type_hints(Bounds)
+    defaults = Bounds()
+    options = options_of(Bounds)
 
     def annotated_type(bound: str) -> Any:
-        declared, kind = options[bound], types[bound]
+        declared = options[bound]
+        kind = types[bound]
         if declared.least is not None:
             least = Annotated[int, Meta(ge=declared.least)]
             kind = least if kind is int else least | None

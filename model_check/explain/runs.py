@@ -20,7 +20,7 @@ from model_check.stepped.describe import (
 )
 from model_check.stepped.describe_violation import violation_clause
 from model_check.stepped.state_changes import changes
-from raft_ref.files.text import abridged
+from raft_ref.support.text import abridged
 
 Rendering: TypeAlias = Literal["table", "mermaid", "pytest"]
 """The values of ``--show``: the ways to print a run."""
@@ -53,7 +53,9 @@ def exact_steps(
         notes[stall.begins] = "lasting fault: "
     for move in shown_moves(run, marked):
         moment = move.moment
-        changed, outputs, printed = [], [], []
+        changed = []
+        outputs = []
+        printed = []
         if moment.before is not None and moment.outcome is not None:
             changed = changes(moment.before, moment.outcome.state)
             printed = [*map(abridged, moment.outcome.notes)]
@@ -92,7 +94,8 @@ def as_mermaid(run: AnyReplay) -> str:
 
 
 def _diagram_lines(move: ShownMove) -> Iterator[str]:
-    moment, notes = move.moment, list[str]()
+    moment = move.moment
+    notes = list[str]()
     match moment.action:
         case Lose(message) if move.summary:
             yield f"{_arrow(message, '-x')}: {_escaped(describe_move(move))}"

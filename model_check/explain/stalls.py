@@ -15,7 +15,7 @@ from model_check.findings.stall import Stall
 from model_check.kernel.actions import Deliver, Occur
 from model_check.output.answer import Row
 from model_check.output.rows import count
-from model_check.runs.healing.limits import PERIODS
+from model_check.simulator.healing.limits import PERIODS
 from model_check.stepped.describe import AnyMessage, AnyMoment, AnyReplay, with_own_name
 from raft_ref import (
     AppendEntries,
@@ -29,7 +29,7 @@ from raft_ref import (
     RequestVoteReply,
     TransferRequest,
 )
-from raft_ref.files.text import listed
+from raft_ref.support.text import listed
 from spec.describe import members_text
 from spec.observation.extensions.pulling import PullMessage
 

@@ -48,7 +48,8 @@ from spec.monitor.run import RuleViolation
 FEW_STEPS = 5
 """Number of steps below which no step counts as routine."""
 
-_SAME_TOPIC_BONUS, _SAME_SERVER_BONUS = 3, 1
+_SAME_TOPIC_BONUS = 3
+_SAME_SERVER_BONUS = 1
 """Extra weight for a step before the breach that shares its group of rules, or its server."""
 _PATH_BONUS = MAJOR + 2
 """Extra weight for a step that leads from the breach to the consequence."""
@@ -81,7 +82,9 @@ class _Narrator:
         self, run: AnyReplay, breach: RuleViolation | None, marks: Mapping[int, str]
     ) -> None:
         moments: Sequence[AnyMoment] = run.moments
-        self._moments, self._breach, self._marks = moments, breach, marks
+        self._moments = moments
+        self._breach = breach
+        self._marks = marks
         self._violated = run.violation.property if run.violation else None
         self._deliveries = deliveries_in(moments)
         self._reads = _names_of_reads(moments)
@@ -105,7 +108,8 @@ class _Narrator:
 
     def tell(self, move: ShownMove) -> tuple[str, str, int]:
         """Return the sentence, the mark and the weight of a move."""
-        node, number = move.moment.node, move.numbers[-1]
+        node = move.moment.node
+        number = move.numbers[-1]
         if move.moment.outcome is None:  # the network loses a message
             return describe_move(move), "", 0
         clauses = [*self._clauses(move), *map(send_clause, self._decisive_messages(move))]
@@ -119,7 +123,8 @@ class _Narrator:
         return _with_names(text, names), mark, self._weight(move, clauses)
 
     def _clauses(self, move: ShownMove) -> list[StepClause]:
-        moment, number = move.moment, move.numbers[-1]
+        moment = move.moment
+        number = move.numbers[-1]
         if move.summary:
             clauses = [StepClause(move.summary, 2 * MAJOR), *effect_clauses(moment)]
         else:
@@ -136,7 +141,9 @@ class _Narrator:
     def _decisive_messages(self, move: ShownMove) -> Sequence[AnyMessage]:
         """Return the sent messages to mention: a message that a marked step receives, or else the
         first messages of a breach whose rule is about outputs."""
-        moment, breach, marked = move.moment, self._breach, self._marked_deliveries
+        moment = move.moment
+        breach = self._breach
+        marked = self._marked_deliveries
         delivery = next((marked[sent] for sent in marked if sent in move.numbers), None)
         if isinstance(delivery, Deliver) and (
             not move.summary or delivery.message.source == moment.node
@@ -147,7 +154,8 @@ class _Narrator:
         return ()
 
     def _weight(self, move: ShownMove, clauses: Sequence[StepClause]) -> int:
-        number, breach = move.numbers[-1], self._breach
+        number = move.numbers[-1]
+        breach = self._breach
         if number < self._stalled_read and all(clause.is_of_read for clause in clauses):
             return 0  # reads that were answered do not explain a stall
         weight = max(clause.weight for clause in clauses)
@@ -167,7 +175,9 @@ def _repeats_command(moments: Sequence[AnyMoment], number: int) -> bool:
     """Whether action ``number`` makes its server append a command that it was given before, which
     would look like one request that was appended twice."""
     moment = moments[number - 1]
-    action, before, outcome = moment.action, moment.before, moment.outcome
+    action = moment.action
+    before = moment.before
+    outcome = moment.outcome
     if not (
         isinstance(action, Occur) and type(action.event) is ClientRequest and before and outcome
     ):
@@ -204,7 +214,9 @@ def _names_of_reads(moments: Sequence[AnyMoment]) -> list[_NamedRead]:
         for number, moment in enumerate(moments, start=1)
         if isinstance(moment.action, Occur) and isinstance(moment.action.event, ReadRequest)
     ]
-    uses, seen, named = Counter(read for *_, read in reads), Counter[str](), []
+    uses = Counter(read for *_, read in reads)
+    seen = Counter[str]()
+    named = []
     for number, node, read in reads:
         wraps, letter = divmod(seen[read], len(ascii_lowercase))
         seen[read] += 1

@@ -51,7 +51,8 @@ def plain_mismatch(mismatch: Mismatch) -> str:
     kind, _, deviation = mismatch.key.partition("/")
     if kind != "side-condition":
         return str(mismatch)
-    condition, observed = mismatch.expected, mismatch.observed
+    condition = mismatch.expected
+    observed = mismatch.observed
     if behaviour := BROKEN_CONDITIONS.get(condition):
         return f"it {behaviour}, which an allowed deviation relies on never happening"
     return (

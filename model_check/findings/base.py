@@ -26,7 +26,7 @@ def kind_of(signature: Signature) -> Signature:
 
 
 class BaseOfRun(Protocol):
-    """Tells whether the violations of one run are old; see `model_check.runs.against`."""
+    """Tells whether the violations of one run are old; see `model_check.simulator.against`."""
 
     is_thorough: bool
     """Whether variations of the run are tried on the base before a violation is called new."""

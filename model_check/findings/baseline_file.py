@@ -26,11 +26,11 @@ from model_check.kernel.monitor import TOTALITY
 from model_check.output.files.writer import drafted
 from model_check.raft.custom_events import NAME_PATTERN
 from raft_ref import Message
-from raft_ref.files.documents import read_text, read_toml
-from raft_ref.files.errors import InputError
-from raft_ref.files.limits import MAX_TEXT, size
-from raft_ref.files.text import abridged, printable
 from raft_ref.schema import members_of
+from raft_ref.support.documents import read_text, read_toml
+from raft_ref.support.errors import InputError
+from raft_ref.support.limits import MAX_TEXT, size
+from raft_ref.support.text import abridged, printable
 from spec.observation.extensions.pulling import PULL_TYPES, LastEntryReply
 from spec.properties import PROPERTY_NAMES
 from spec.rules import RULES_BY_ID
@@ -96,14 +96,16 @@ def read_baseline(path: Path, conditions: Collection[str] = ()) -> StoredBaselin
         InputError: if it is damaged, or no baseline.
         OSError: if it cannot be read.
     """
-    tables, file = read_toml(path), str(path)
+    tables = read_toml(path)
+    file = str(path)
     version = tables.get("version")
     if isinstance(version, int) and version > VERSION:
         raise InputError(f"this baseline has version {version}", "upgrade raft-ref", file=file)
     if version not in (1, VERSION):
         cause = f"it is no baseline, since it lacks the line 'version = {VERSION}'"
         raise InputError(cause, _REMEDY, file=file)
-    entries, where = [], "the baseline"
+    entries = []
+    where = "the baseline"
     try:
         stored = msgspec.convert(tables, _BaselineFile)
         for number, table in enumerate(stored.finding, start=1):

@@ -38,11 +38,18 @@ from spec.monitor.run import MonitoredStep
 from spec.observation.extensions.disk import disk_of
 from spec.observation.extensions.pulling import paper_type
 
-RESTART, LOST_WRITE = "restart", "lost write"
-COMPACTION, TRUNCATION, TRANSFER = "snapshot", "truncation", "transfer"
-READ, FOLLOWER_READ = "read", "follower read"
-CHANGE, JOINT, LEARNER = "membership change", "joint configuration", "learner"
-SINGLE_VOTER, LEADER_WITHOUT_VOTE = "single voter", "leader without a vote"
+RESTART = "restart"
+LOST_WRITE = "lost write"
+COMPACTION = "snapshot"
+TRUNCATION = "truncation"
+TRANSFER = "transfer"
+READ = "read"
+FOLLOWER_READ = "follower read"
+CHANGE = "membership change"
+JOINT = "joint configuration"
+LEARNER = "learner"
+SINGLE_VOTER = "single voter"
+LEADER_WITHOUT_VOTE = "leader without a vote"
 OLD_CLUSTER = "old cluster"
 """The condition that a run begins with a high term or index instead of an empty log."""
 DUPLICATE = "duplicate "
@@ -145,7 +152,9 @@ class RunConditions:
 
     def after(self, steps: Iterable[MonitoredStep]) -> RunConditions:
         """Return the conditions after these further steps."""
-        count, met, undelivered = self.steps, {*self.met}, Counter(self.undelivered)
+        count = self.steps
+        met = {*self.met}
+        undelivered = Counter(self.undelivered)
         for step in steps:
             if not count and age_of([step.before]):
                 met.add(OLD_CLUSTER)

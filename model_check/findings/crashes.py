@@ -20,7 +20,8 @@ EXITED = "the process ended with exit code"
 FATAL = " (the process ended)"
 """Follows the words of a panic that the adapter has not caught. It is no part of the key."""
 
-HANG_KEY, EXIT_KEY = "hang", "exit"
+HANG_KEY = "hang"
+EXIT_KEY = "exit"
 
 
 def without_traceback(failure: str) -> str:

@@ -4,8 +4,8 @@ One bug shows in many ways: a server votes twice in one run, and there are two l
 Every check starts with one `ViolationGroup` for each violation, and passes them to `grouped`. The
 checks differ only in their evidence that two groups are one bug, which they give as a function:
 
-- for a stepped Raft, the violations are blamed on the same rule (`runs.consequences.causes`);
-- in the world, they need the same fault (`recorded.threaded.examples.merging`);
+- for a stepped Raft, the violations are blamed on the same rule (`simulator.consequences.causes`);
+- in the world, they need the same fault (`world.examples.merging`);
 - in a library, they match the same known bug (`conform.known_bugs`).
 
 >>> def same_rule(new, groups):

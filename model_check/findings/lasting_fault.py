@@ -49,7 +49,8 @@ class LastingFault(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True
 
     def healthy(self, nodes: Sequence[NodeId]) -> frozenset[NodeId]:
         """Return a largest set of servers without a fault that all reach each other."""
-        sound, cut = [node for node in nodes if node not in (self.server or ())], {*self.cut}
+        sound = [node for node in nodes if node not in (self.server or ())]
+        cut = {*self.cut}
         groups = (group for size in range(len(sound), 0, -1) for group in combinations(sound, size))
         return frozenset(next((it for it in groups if cut.isdisjoint(permutations(it, 2))), ()))
 

@@ -108,12 +108,14 @@ def is_unconvincing(name: str | None, steps: Iterable[MonitoredStep | None]) -> 
 def _of_read(steps: Sequence[MonitoredStep]) -> LesserConsequence | None:
     """Return the lesser consequence of the reads that the last step answers; None if a read misses
     a committed command, or includes an uncommitted command."""
-    last, asked = steps[-1], _commands(steps)
+    last = steps[-1]
+    asked = _commands(steps)
     committed = steps[0].before.log.snapshot_index
     # These are the indexes of committed commands. An initial snapshot counts as a command.
     written = {committed} - {0}
     # For each read, `due` has the cluster's highest commit index at the time of the request.
-    applied, due = 0, dict[int, Index]()
+    applied = 0
+    due = dict[int, Index]()
     for step in steps:
         if step.node == last.node:
             if isinstance(step.event, ReadRequest):
@@ -155,7 +157,8 @@ def _is_command(entry: Entry, asked: tuple[str, ...]) -> bool:
 def _of_election(steps: Sequence[MonitoredStep]) -> LesserConsequence | None:
     """Return `UNSEEN_LEADER`, unless an earlier leader of the last step's term still leads, or has
     left a trace."""
-    second, term = steps[-1].node, steps[-1].after.current_term
+    second = steps[-1].node
+    term = steps[-1].after.current_term
     return None if _has_visible_leader(steps, term, besides=second) else UNSEEN_LEADER
 
 
@@ -164,7 +167,8 @@ def _of_completeness(steps: Sequence[MonitoredStep]) -> LesserConsequence | None
     undone without a trace; otherwise None."""
     # `led` has each leadership as a server and a term. `lost` has those whose server crashed before
     # it had written that term.
-    led, lost = set[tuple[NodeId, Term]](), set[tuple[NodeId, Term]]()
+    led = set[tuple[NodeId, Term]]()
+    lost = set[tuple[NodeId, Term]]()
     for step in steps:
         if disk := disk_at_crash(step):
             written = disk.durable.current_term
@@ -192,7 +196,8 @@ def _has_visible_leader(
     """Whether a leader of ``term`` still leads, or has reached a server, committed or answered."""
     leads: dict[int, bool] = {}
     for step in steps:
-        event, after = step.event, step.after
+        event = step.event
+        after = step.after
         if step.node != besides and isinstance(after.role, Leader) and after.current_term == term:
             leads[step.node] = True
             has_answered = any(isinstance(it, ReadReady | ReadValue) for it in step.outputs)

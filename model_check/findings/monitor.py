@@ -46,7 +46,9 @@ class BaselineMonitor:
     Conditions are computed lazily, so a step without a violation costs almost nothing."""
 
     def __init__(self, baseline: Baseline, servers: int, base: BaseOfRun | None = None) -> None:
-        self.baseline, self._servers, self.base = baseline, servers, base
+        self.baseline = baseline
+        self._servers = servers
+        self.base = base
         self._steps: list[MonitoredStep] = []
         """The buffered steps, which `_conditions` does not include yet."""
         self._last: MonitoredStep | None = None
@@ -79,7 +81,8 @@ class BaselineMonitor:
 
     def of_breach(self, rule: Rule, mismatch: Mismatch) -> Signature:
         """Note that the last step breaks a rule, and return the signature."""
-        key, detail = without_numbers(mismatch.key), without_numbers(mismatch.conjunct)
+        key = without_numbers(mismatch.key)
+        detail = without_numbers(mismatch.conjunct)
         signature = self.of_last_step(rule.id, key, detail)
         if signature not in self._breaches:
             self._breaches = {**self._breaches, signature: rule}
@@ -169,7 +172,8 @@ class BaselineMonitor:
     def _flush_steps(self) -> None:
         """Add the buffered steps to the run's conditions, and empty the buffer."""
         if self._steps:
-            self._conditions, self._steps = self._conditions.after(self._steps), []
+            self._conditions = self._conditions.after(self._steps)
+            self._steps = []
 
     def _needs(self, name: str) -> frozenset[str]:
         """Return the run's conditions, including each earlier broken rule other than ``name``."""

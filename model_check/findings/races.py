@@ -10,7 +10,7 @@ finding is more severe than the entry. For example, an entry for a falling term 
 heartbeat also accepts two leaders after such a heartbeat, but an entry for a lack of progress does
 not. Most runs never meet a given unusual condition, so these runs still show the bugs that the
 entry hides. That is not true of the loss of unsynced data, so an experiment must confirm such an
-entry: see `model_check.recorded.threaded.accepted_losses`.
+entry: see `model_check.world.accepted_losses`.
 """
 
 from __future__ import annotations

@@ -1,8 +1,8 @@
 """The settings of a library in the run of a finding, and their description in a report.
 
-The description says how the run was configured. `model_check.runs.settings_reduction` resets the
-settings that this run does not need. The bug itself may need even fewer: another run may show it
-with more settings at their defaults.
+The description says how the run was configured. `model_check.simulator.settings_reduction` resets
+the settings that this run does not need. The bug itself may need even fewer: another run may show
+it with more settings at their defaults.
 """
 
 from __future__ import annotations

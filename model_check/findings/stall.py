@@ -1,7 +1,7 @@
 """A stall: the finding that a cluster makes no progress although all faults have ended.
 
-This module has the record of a healing phase (`model_check.runs.healing`) that misses a goal, for
-reports, saved schedules and baselines.
+This module has the record of a healing phase (`model_check.simulator.healing`) that misses a goal,
+for reports, saved schedules and baselines.
 """
 
 from __future__ import annotations
@@ -63,7 +63,7 @@ NO_HEARTBEATS = "no-heartbeats"
 
 HealingWorkload: TypeAlias = Literal["none", "command", "change", "transfer", "wait", "all"]
 """The requests of a healing phase to a cluster that has caught up; see
-`model_check.runs.healing.goals`."""
+`model_check.simulator.healing.goals`."""
 
 
 class StuckRead(NamedTuple):

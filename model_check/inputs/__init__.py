@@ -1,7 +1,7 @@
 """Reads the logs and saved runs that users supply; see ``docs/reference/input-files.md``.
 
 It knows nothing of Raft. The limits on size, `InputError`, and the reader of settings files are in
-`raft_ref.files`, since `spec` and the live cluster need them too.
+`raft_ref.support`, since `spec` and the live cluster need them too.
 
 - `finding`: from arguments to files, with directories and rotated logs.
 - `sources`: from a file, which may be compressed, to numbered lines.

@@ -10,8 +10,8 @@ from pathlib import Path
 
 from model_check.inputs.sources import InputFile
 from model_check.inputs.syntax import NotJson, parse_at
-from raft_ref.files.errors import TOO_DEEP, InputError, file_name, too_large
-from raft_ref.files.limits import MAX_DOCUMENT, is_too_deep
+from raft_ref.support.errors import TOO_DEEP, InputError, file_name, too_large
+from raft_ref.support.limits import MAX_DOCUMENT, is_too_deep
 
 
 def read_document(path: Path, most: int = MAX_DOCUMENT) -> bytes:
@@ -43,7 +43,8 @@ def _shallow(json: bytes, path: Path) -> bytes:
 
 def require_json(data: bytes, path: Path) -> None:
     """Say where and why the result of `read_json` is no JSON, if it is none."""
-    text, file = data.decode(), file_name(path)
+    text = data.decode()
+    file = file_name(path)
     if not text.strip():
         raise InputError("it is empty", "check its name", file=file)
     try:

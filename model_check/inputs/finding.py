@@ -26,7 +26,7 @@ from pathlib import Path
 from typing import TypeAlias
 
 from model_check.inputs.sources import COMPRESSED_SUFFIXES
-from raft_ref.files.errors import InputError
+from raft_ref.support.errors import InputError
 
 _DAY = r"\d{4}[-_.]?[01]\d[-_.]?[0-3]\d[-T_.:+0-9]*?(?:Z|UTC)?"
 _YEAR_LAST = r"([0-3]\d)-([0-3]\d)-(20\d\d)"
@@ -89,7 +89,8 @@ def _identity(path: Path) -> object:
 
 
 def _descend(top: Path, on_hidden: Callable[[Path], None] = lambda _: None) -> Iterator[Path]:
-    seen, waiting = {_identity(top)}, [top]
+    seen = {_identity(top)}
+    waiting = [top]
     while waiting:
         entries = list(waiting.pop().iterdir())
         entries.sort(key=lambda each: (each.is_symlink(), _natural(each.name)))

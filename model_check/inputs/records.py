@@ -19,8 +19,8 @@ from typing import Any, Generic, NamedTuple, TypeVar
 from model_check.inputs.loggers import binary_journal_message, is_logger_field, without_colours
 from model_check.inputs.sources import InputFile
 from model_check.inputs.syntax import PARSER, NotJson, parse_at
-from raft_ref.files.errors import TOO_DEEP
-from raft_ref.files.limits import MAX_NESTING, is_too_deep
+from raft_ref.support.errors import TOO_DEEP
+from raft_ref.support.limits import MAX_NESTING, is_too_deep
 
 T = TypeVar("T")
 

@@ -15,10 +15,10 @@ from operator import itemgetter
 from pathlib import Path
 from typing import Any, BinaryIO
 
-from raft_ref.files.documents import opened
-from raft_ref.files.errors import InputError, file_name
-from raft_ref.files.limits import MAX_LINE, size
-from raft_ref.files.utf8 import require_utf8
+from raft_ref.support.documents import opened
+from raft_ref.support.errors import InputError, file_name
+from raft_ref.support.limits import MAX_LINE, size
+from raft_ref.support.utf8 import require_utf8
 
 COMPRESSED_SUFFIXES = (".gz", ".bz2", ".xz", ".zst")
 _ARCHIVE_SUFFIXES = (".zip", ".tar", ".tar.gz", ".tgz", ".7z", ".lz4")
@@ -145,7 +145,8 @@ class _Unnamed(RawIOBase):
     """The bytes of an open file, without its name. It counts them in `InputFile.position`."""
 
     def __init__(self, file: BinaryIO, source: InputFile) -> None:
-        self._file, self._source = file, source
+        self._file = file
+        self._source = source
 
     def readable(self) -> bool:
         return True

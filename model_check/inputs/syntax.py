@@ -6,7 +6,7 @@ import json
 import re
 from typing import Any
 
-from raft_ref.files.limits import MAX_NESTING, is_too_deep
+from raft_ref.support.limits import MAX_NESTING, is_too_deep
 
 PARSER = json.JSONDecoder(strict=False)
 _CUT_TOKEN = re.compile(r"(?:t|tr|tru|f|fa|fal|fals|n|nu|nul|-|\.|[eE][-+]?|\\?u[0-9a-fA-F]{0,4})?")
@@ -20,10 +20,12 @@ class NotJson(ValueError):
         self, cause: str, remedy: str = "", text: str = "", index: int = 0, *, is_cut: bool = False
     ) -> None:
         super().__init__(cause)
-        self.cause, self.remedy = cause, remedy
+        self.cause = cause
+        self.remedy = remedy
         self.is_cut = is_cut
         """Whether it is the beginning of valid JSON."""
-        self._text, self._index = text, index
+        self._text = text
+        self._index = index
 
     @property
     def place(self) -> tuple[int, bytes, int]:
@@ -54,20 +56,27 @@ def parse_at(text: str, start: int, parser: json.JSONDecoder = PARSER) -> tuple[
 
 def _explained(text: str, start: int, error: json.JSONDecodeError) -> NotJson:
     index = error.pos
-    before, rest = text[max(start, index - 200) : index].rstrip(), text[index : index + 200].strip()
-    cause, remedy = f"it is not valid JSON: {error.msg[0].lower()}{error.msg[1:]}", "correct it"
+    before = text[max(start, index - 200) : index].rstrip()
+    rest = text[index : index + 200].strip()
+    cause = f"it is not valid JSON: {error.msg[0].lower()}{error.msg[1:]}"
+    remedy = "correct it"
     if error.msg.startswith("Unterminated") or _CUT_TOKEN.fullmatch(rest):
-        cause, remedy = "the JSON ends too early", "complete it, or remove it"
+        cause = "the JSON ends too early"
+        remedy = "complete it, or remove it"
         return NotJson(cause, remedy, text, len(text.rstrip()), is_cut=True)
     if "trailing comma" in error.msg or (before.endswith(",") and rest[0] in "]}"):
-        cause, remedy = "JSON allows no trailing comma", "remove it"
+        cause = "JSON allows no trailing comma"
+        remedy = "remove it"
         index = text.rfind(",", start, index + 1)
     elif rest[0] == "'" or rest.startswith(("None", "True", "False")):
-        cause, remedy = "it is a value as Python prints it", "write it with json.dumps"
+        cause = "it is a value as Python prints it"
+        remedy = "write it with json.dumps"
     elif rest[0] in "“”„":
-        cause, remedy = "it has typographic quotes", 'write " in their place'
+        cause = "it has typographic quotes"
+        remedy = 'write " in their place'
     elif rest.startswith(("//", "/*", "#")):
-        cause, remedy = "JSON allows no comments", "remove them"
+        cause = "JSON allows no comments"
+        remedy = "remove them"
     elif _has_later_object(text, start, index):
         cause = "a line is cut off and another goes on from there, as after a crash and a restart"
         remedy = "remove the part that is cut off"

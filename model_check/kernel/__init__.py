@@ -64,6 +64,5 @@ The modules, in the order in which to read them:
 - `symbolic`: the engine that keeps what is in flight in decision diagrams, for FIFO links;
 - `means`: the engines behind one interface, and `option`: how its fields become options;
 - `graphs`: fair cycles and backward search, for liveness;
-- `relaxation`: the local steps that nodes could take if messages and states never vanished;
-- `deadline`, `machine`, `worker_processes`: budgets of time and memory, and worker processes.
+- `relaxation`: the local steps that nodes could take if messages and states never vanished.
 """

@@ -13,13 +13,13 @@ from typing import Any, Generic
 
 from model_check.kernel.actions import Action, Deliver, Lose
 from model_check.kernel.contracts import attempt
-from model_check.kernel.deadline import Deadline
 from model_check.kernel.explore import Exploration
 from model_check.kernel.monitor import Memory, Violation
 from model_check.kernel.network import Addressed, Messages, Once, Q, Replayable
 from model_check.kernel.node import M, Outcome
 from model_check.kernel.shortening import omitting, one_by_one, shorten
 from model_check.kernel.system import State, StepTarget, System
+from model_check.support.deadline import Deadline
 from spec.property_forms import E, H, NodeNumber, O, S
 
 

@@ -26,14 +26,14 @@ from typing import TYPE_CHECKING, Generic, Literal, TypeAlias, TypeVar
 
 from model_check.kernel.actions import Action
 from model_check.kernel.contracts import impure_system
-from model_check.kernel.deadline import COMPILING as COMPILING
-from model_check.kernel.deadline import RESUMING as RESUMING
-from model_check.kernel.deadline import Deadline, interrupts_deferred
 from model_check.kernel.monitor import Violation
 from model_check.kernel.network import Q
 from model_check.kernel.node import M
-from model_check.kernel.stop_reason import out_of_states
 from model_check.kernel.system import State, System
+from model_check.support.deadline import COMPILING as COMPILING
+from model_check.support.deadline import RESUMING as RESUMING
+from model_check.support.deadline import Deadline, interrupts_deferred
+from model_check.support.stop_reason import out_of_states
 from spec.property_forms import E, H, O, S
 
 if TYPE_CHECKING:
@@ -264,7 +264,7 @@ class _Tally(Generic[S, E, O, M, Q, H]):
     def check_memory(self) -> None:
         """Stop if the process has used up its memory."""
         if sys.platform != "emscripten":  # a browser has no psutil
-            from model_check.kernel.machine import describe_memory_limit, memory_limit, memory_used
+            from model_check.support.machine import describe_memory_limit, memory_limit, memory_used
 
             self._most_memory = self._most_memory or memory_limit(self._budget.max_memory)
             if memory_used() > self._most_memory:

@@ -16,7 +16,6 @@ from typing import TYPE_CHECKING, Literal, Protocol, TypeAlias, cast, get_args
 
 from model_check.kernel.actions import Action
 from model_check.kernel.checkpoints import CheckpointError, Checkpoints, read_manifest
-from model_check.kernel.deadline import interrupts_deferred
 from model_check.kernel.explore import Beam, Budget, Exploration, Figures, explore, ignore
 from model_check.kernel.forgetting import DropPolicy, RefutedClaimError
 from model_check.kernel.interning import InternedSystem
@@ -27,6 +26,7 @@ from model_check.kernel.option import option
 from model_check.kernel.reductions import ReducedSystem
 from model_check.kernel.symbolic.control import MOST_SYMBOLIC_NODES
 from model_check.kernel.system import System
+from model_check.support.deadline import interrupts_deferred
 from spec.property_forms import E, H, O, S
 
 if TYPE_CHECKING:

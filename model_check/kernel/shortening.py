@@ -20,8 +20,8 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Sequence
 from typing import Generic, TypeVar
 
-from model_check.kernel.deadline import Deadline
 from model_check.kernel.node import T
+from model_check.support.deadline import Deadline
 
 R = TypeVar("R")
 """A run, in whatever form its owner keeps it."""
@@ -40,7 +40,9 @@ class Shortening(Generic[R]):
     ) -> None:
         self.shortest = run
         """The best run so far. It always has the violation, so shortening may be interrupted."""
-        self._without, self._length, self._deadline = without, length, deadline
+        self._without = without
+        self._length = length
+        self._deadline = deadline
 
     @property
     def length(self) -> int:

@@ -8,13 +8,13 @@ from __future__ import annotations
 from functools import cache
 from typing import TYPE_CHECKING, TypeAlias, cast
 
-from model_check.kernel.deadline import Deadline
 from model_check.kernel.explore import UNLIMITED, without_garbage_collection
 from model_check.kernel.interning import InternedNode, InternedSystem
 from model_check.kernel.means import Means, reductions_for, reference_system, with_true_claims
 from model_check.kernel.network import Q
 from model_check.kernel.node import M
 from model_check.kernel.system import State, System
+from model_check.support.deadline import Deadline
 from spec.property_forms import E, H, O, S
 
 if TYPE_CHECKING:
@@ -138,5 +138,5 @@ def _check_arguments(system: object, max_states: object, deadline: object) -> No
         raise ValueError(f"max_states must be an integer of at least 1, not {max_states!r}")
     if not isinstance(deadline, Deadline | None):
         raise TypeError(
-            f"deadline must be a model_check.kernel.deadline.Deadline(seconds), not {deadline!r}"
+            f"deadline must be a model_check.support.deadline.Deadline(seconds), not {deadline!r}"
         )

@@ -17,7 +17,7 @@ from msgspec.structs import asdict
 
 from model_check.inputs.sources import InputFile
 from model_check.linearizability.format import AnyOperationLine
-from raft_ref.files.errors import InputError
+from raft_ref.support.errors import InputError
 
 _DATE = (
     r"(\d{4}-\d\d-\d\d[Tt ]\d\d:\d\d)(?:(:\d\d)(?:[.,](\d{1,9}))?)?"

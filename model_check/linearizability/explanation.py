@@ -10,7 +10,7 @@ from model_check.linearizability.check import NotLinearizable
 from model_check.linearizability.history import A, ClientOperation, Completed, R, Time
 from model_check.linearizability.models import S
 from model_check.linearizability.search import Impasse
-from raft_ref.files.text import abridged
+from raft_ref.support.text import abridged
 
 SHOWN = 8
 """The number of operations shown of each kind: placed last, rejected, and of unknown outcome."""

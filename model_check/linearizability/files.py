@@ -36,8 +36,8 @@ from model_check.linearizability.jepsen.lost_answers import require_no_lost_answ
 from model_check.linearizability.jepsen.operations import operations_of
 from model_check.linearizability.native import PAGE, read_lines
 from model_check.linearizability.values import unified
-from raft_ref.files.errors import InputError, NotText
-from raft_ref.files.limits import MAX_LINE
+from raft_ref.support.errors import InputError, NotText
+from raft_ref.support.limits import MAX_LINE
 
 HistoryFormat: TypeAlias = Literal["raft-ref", "edn", "edn-in-log", "json", "columns"]
 """All but the first are Jepsen's. ``columns`` are those of ``history.txt`` and of its log."""

@@ -21,7 +21,7 @@ import shlex
 from model_check.linearizability.initial_values import SOME_VALUE, InitialValue
 from model_check.linearizability.judging import JudgedHistory
 from model_check.linearizability.values import initial_option
-from raft_ref.files.text import listed, printable, shortened
+from raft_ref.support.text import listed, printable, shortened
 
 _MOST_VALUES_LISTED = 3
 

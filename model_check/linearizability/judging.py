@@ -39,8 +39,8 @@ from model_check.linearizability.stores.check import (
 )
 from model_check.linearizability.vacuity import history_milestones
 from model_check.linearizability.values import ONLY_ADDING, InferredModel, inferred_model
-from raft_ref.files.errors import InputError
-from raft_ref.files.text import listed
+from raft_ref.support.errors import InputError
+from raft_ref.support.text import listed
 
 
 class JudgedHistory(NamedTuple):

@@ -37,8 +37,8 @@ from model_check.linearizability.format import (
 )
 from model_check.linearizability.jepsen.edn import NotEdn, first_form
 from model_check.linearizability.jepsen.edn_values import atom, content, string
-from raft_ref.files.errors import InputError
-from raft_ref.files.text import shortened
+from raft_ref.support.errors import InputError
+from raft_ref.support.text import shortened
 
 _VALUES: dict[type, tuple[str, ...]] = {
     GetLine: ("result",),

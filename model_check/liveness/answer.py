@@ -34,7 +34,7 @@ from model_check.output.rows import count
 from model_check.output.verdicts import STATUSES
 from model_check.raft.own_core import mutant_named
 from raft_ref import Follower, role_name
-from raft_ref.files.text import shortened
+from raft_ref.support.text import shortened
 
 _HARDER = "--servers, --flaky and --max-losses try harder environments"
 _REMEDY = "with dead links, Raft needs pre-vote, leader stickiness and check-quorum together"
@@ -117,7 +117,8 @@ def _is_of_mutant(table: LivenessTable, cell: LivenessCell) -> bool | None:
 
 def _advice(table: LivenessTable, cell: LivenessCell) -> str:
     """What to do about the failure of ``cell``."""
-    assumed, is_of_mutant = cell.result.assumptions, _is_of_mutant(table, cell)
+    assumed = cell.result.assumptions
+    is_of_mutant = _is_of_mutant(table, cell)
     if is_of_mutant is None:
         return "run the replay command: it also checks whether the unchanged core fails alike"
     if is_of_mutant:

@@ -16,7 +16,6 @@ from typing import Literal, TypeAlias
 
 import numpy as np
 
-from model_check.kernel.deadline import REPLAY_GRACE, Deadline
 from model_check.kernel.explore import UNLIMITED, Budget
 from model_check.kernel.graphs.fair_cycles import CycleFinder, Streett, fair_part
 from model_check.kernel.graphs.graph import BoolVector, MarkedGraph, explore_graph
@@ -34,6 +33,7 @@ from model_check.liveness.marks import (
 from model_check.liveness.quotient import Quotient, TermQuotient, ViewQuotient
 from model_check.liveness.servers import OutsideModel, TimedServers
 from model_check.liveness.timing import QuietState, TimingNetwork
+from model_check.support.deadline import REPLAY_GRACE, Deadline
 
 LivenessVerdict: TypeAlias = Literal["live", "violated", "inconclusive"]
 

@@ -7,7 +7,6 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, fields, replace
 from functools import cache
 
-from model_check.kernel.deadline import enforced
 from model_check.kernel.explore import UNLIMITED, Budget, ignore
 from model_check.liveness.assumptions import Assumptions
 from model_check.liveness.search import LivenessResult, LivenessVerdict, check_liveness
@@ -15,6 +14,7 @@ from model_check.liveness.servers import TIMED_FEATURES, TimedCore, TimedServers
 from model_check.liveness.topology import Topology
 from model_check.raft.mutants.catalogue import ALL_MUTANTS
 from model_check.raft.own_core import CALLED, mutant_named, never_called
+from model_check.support.deadline import enforced
 
 FEATURE_SETS = ("none", "pre-vote", "check-quorum,sticky", "all")
 """The default columns."""
@@ -154,7 +154,8 @@ def require_call(table: LivenessTable, mutant: str) -> None:
 def compared_with_unchanged(table: LivenessTable, budget: Budget = UNLIMITED) -> LivenessTable:
     """The table of a mutant, with the failures that are its own. Raft without some features has
     failures, too, and these would hide whether the mutant matters."""
-    column_for, own = cache(core_column), []
+    column_for = cache(core_column)
+    own = []
     for cell in (each for each in table.cells if each.result.failures):
         assumed = cell.result.assumptions
         with enforced(budget.deadline):

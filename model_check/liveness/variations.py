@@ -10,12 +10,12 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
-from model_check.kernel.deadline import enforced
 from model_check.kernel.explore import UNLIMITED, Budget, ignore
 from model_check.liveness.assumptions import Assumptions
 from model_check.liveness.servers import WINDOW
 from model_check.liveness.table import LivenessCell, LivenessColumn, core_column, features_in
 from model_check.liveness.topology import topologies_with_quorum
+from model_check.support.deadline import enforced
 
 
 class Variation(NamedTuple):

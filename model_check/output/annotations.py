@@ -8,7 +8,7 @@ from pathlib import Path
 from model_check.output.answer import Answer
 from model_check.output.rows import as_line, as_rows
 from model_check.output.text import cause_text
-from raft_ref.entry.github import annotation
+from raft_ref.support.github import annotation
 
 
 def annotations_of(answer: Answer, directory: Path | None = None) -> Iterator[str]:

@@ -114,7 +114,7 @@ class Finding:
     """Further rows, which the default output leaves out."""
     replay: Replay | None = None
     drawing: object = None
-    """The run in a form that `model_check.web.pages.answer` can draw, if there is one."""
+    """The run in a form that `model_check.pages.answer` can draw, if there is one."""
 
 
 class SourceLine(NamedTuple):

@@ -8,13 +8,13 @@ from dataclasses import replace
 from pathlib import Path
 from typing import NamedTuple
 
-from model_check.kernel.user_cache import new_result_directory
 from model_check.output.answer import Answer, Replay
 from model_check.output.rows import INDENT
 from model_check.output.shell import command_lines, shell_words
 from model_check.output.text import WIDTH, answer_text
+from model_check.support.user_cache import new_result_directory
 from raft_ref.entry import FINDINGS_DIRECTORY
-from raft_ref.files.text import printable
+from raft_ref.support.text import printable
 
 DETAILS = "details.txt"
 SCRIPT = "replay.sh"

@@ -27,7 +27,8 @@ def expected_results_answer(
     verdict: Status = "passed"
     headline = claim
     if unexpected:
-        named, rest = unexpected[:MOST_NAMED], unexpected[MOST_NAMED:]
+        named = unexpected[:MOST_NAMED]
+        rest = unexpected[MOST_NAMED:]
         more = f"; and {len(rest)} more" if rest else ""
         verdict = "failed"
         headline = f"an unexpected result for {'; '.join(named)}{more}"

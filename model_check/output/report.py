@@ -15,7 +15,7 @@ from msgspec import UNSET, Meta, Struct, UnsetType
 
 from model_check.output.answer import Answer, Cause, Severity
 from model_check.output.verdicts import Status
-from raft_ref.files.text import printable_json
+from raft_ref.support.text import printable_json
 
 Count = Annotated[int, Meta(ge=0)]
 Positive = Annotated[int, Meta(ge=1)]

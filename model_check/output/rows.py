@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 
 from model_check.output.answer import Row
-from raft_ref.files.text import abridged
+from raft_ref.support.text import abridged
 
 INDENT = 14
 """The column at which the text of a row begins."""

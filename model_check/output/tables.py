@@ -8,7 +8,7 @@ import shutil
 from collections.abc import Sequence
 
 from model_check.output.answer import Table
-from raft_ref.files.text import printable_lines
+from raft_ref.support.text import printable_lines
 
 PIPE_WIDTH = 160
 """The width to assume if the output is not a terminal and ``COLUMNS`` is not set."""

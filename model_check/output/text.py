@@ -20,7 +20,7 @@ from model_check.output.answer import Answer, Cause, Finding, Replay, Row, RunSt
 from model_check.output.rows import INDENT, as_line, as_rows, by_label, count, joined, label_column
 from model_check.output.shell import command_lines, shell_words
 from model_check.output.tables import table_lines
-from raft_ref.files.text import printable, printable_lines
+from raft_ref.support.text import printable, printable_lines
 
 WIDTH = 100
 MOST_CAUSES = 5

@@ -19,14 +19,14 @@ from model_check.raft.age import ClusterAge
 from model_check.raft.bounds import Bounds
 from model_check.raft.mutants.catalogue import MUTANTS, harmful_mutants
 from model_check.raft.runs.stored import recorded_runs
-from model_check.runs.ages import without_snapshot
-from model_check.runs.consequences.guides import Guide, GuideFollower, guide_for, shape_of
-from model_check.runs.goals import GoalDriver, RunEnded
-from model_check.runs.guided.continuing import ContinuingSearch
-from model_check.runs.guided.extent import extent_of, greatest
-from model_check.runs.guided.large import Stratum
-from model_check.runs.run import Run, RunMove
-from model_check.runs.servers import MessageT, Scale, Servers
+from model_check.simulator.ages import without_snapshot
+from model_check.simulator.consequences.guides import Guide, GuideFollower, guide_for, shape_of
+from model_check.simulator.goals import GoalDriver, RunEnded
+from model_check.simulator.guided.continuing import ContinuingSearch
+from model_check.simulator.guided.extent import extent_of, greatest
+from model_check.simulator.guided.large import Stratum
+from model_check.simulator.run import Run, RunMove
+from model_check.simulator.servers import MessageT, Scale, Servers
 
 GAPS = 2, 1, 3
 """How far below the boundary a cluster starts, in the order tried. With 2, the second new term or
@@ -47,7 +47,8 @@ class OldClusterSearch(ContinuingSearch[MessageT]):
         features: frozenset[str],
     ) -> None:
         super().__init__(servers, seed, before_each)
-        runs, shape = recorded_runs(), shape_of(servers.initial)
+        runs = recorded_runs()
+        shape = shape_of(servers.initial)
         bounds = {
             runs[bug]: MUTANTS[bug].bounds for bug in harmful_mutants(features) if bug in runs
         }
@@ -81,7 +82,8 @@ class OldClusterSearch(ContinuingSearch[MessageT]):
 
     def _follow(self, guide: Guide, servers: Servers[MessageT]) -> Run[MessageT]:
         """Return the run that follows ``guide``, and add it to the coverage."""
-        run, coverage = self._begin(servers).resume(), self.coverage
+        run = self._begin(servers).resume()
+        coverage = self.coverage
         driver = GoalDriver(run, partial(self._take, run))
         # Unless the guide `is_literal`, timeouts are added so that voters stop trusting a leader.
         guide_follower = GuideFollower(driver, driver.others, is_literal=guide.is_literal)

@@ -12,12 +12,12 @@ from model_check.findings.baseline_file import NewEntry
 from model_check.findings.consequence import Consequence
 from model_check.findings.promises import PromiseViolation
 from model_check.findings.signature import Baseline, Signature, covering, widest
-from model_check.kernel.deadline import Deadline
 from model_check.plan.variants import other_variants
 from model_check.plan.verdict import PlanResult
 from model_check.stepped.confirming.finding import ReplayedViolation
 from model_check.stepped.confirming.result import AdapterResult
 from model_check.stepped.confirming.signatures import signatures_of
+from model_check.support.deadline import Deadline
 from spec.rules import RULES_BY_ID
 
 

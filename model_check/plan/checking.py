@@ -10,10 +10,7 @@ from functools import partial
 from typing import Any, NamedTuple
 
 from model_check.findings.consequence import FailOn
-from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.distributed.pool import actor_pool
-from model_check.kernel.machine import cores
-from model_check.kernel.worker_processes import collect_garbage_rarely, workers
 from model_check.plan.consequences import with_consequences
 from model_check.plan.execution import Workers, run_plan
 from model_check.plan.plan import likeliest_first
@@ -23,13 +20,17 @@ from model_check.plan.subject import Subject
 from model_check.plan.variants import with_further_causes
 from model_check.plan.verdict import PlanResult
 from model_check.plan.worse import with_worse_bugs
-from raft_ref.entry.systems import require
+from model_check.support.deadline import Deadline, enforced
+from model_check.support.machine import cores
+from model_check.support.worker_processes import collect_garbage_rarely, workers
+from raft_ref.support.systems import require
 from spec.monitor.fallbacks import fallbacks_for, with_conditional
 from spec.monitor.profiles import Profile
 
 MOST_WORKERS = 16
 """By default. Each takes memory and a second to start, and `standard` has few searches."""
-LAST_SHARE, LAST_SECONDS = 0.2, 30.0
+LAST_SHARE = 0.2
+LAST_SECONDS = 30.0
 """The share of the remaining budget, and the most seconds, that the search for consequences leaves
 for confirming and locating its findings."""
 

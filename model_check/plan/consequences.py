@@ -32,7 +32,6 @@ from model_check.findings.consequence import (
 )
 from model_check.findings.grouping import ViolationGroup, numbered
 from model_check.findings.promises import is_promise
-from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.monitor import TOTALITY
 from model_check.kernel.node import ExternalFailure
 from model_check.plan.execution import Workers
@@ -42,19 +41,20 @@ from model_check.plan.search import Depth
 from model_check.plan.speculation import ConsequenceSearchKey, SpeculativeSearches
 from model_check.plan.subject import Subject
 from model_check.plan.verdict import PlanResult
-from model_check.runs.consequences import stale_members
-from model_check.runs.consequences.cause_names import violated_by
-from model_check.runs.consequences.causes import (
+from model_check.simulator.consequences import stale_members
+from model_check.simulator.consequences.cause_names import violated_by
+from model_check.simulator.consequences.causes import (
     all_causes,
     are_liveness_rules,
     routine_rules,
     single_causes,
 )
-from model_check.runs.consequences.guides import ClusterShape
-from model_check.runs.consequences.search import ConsequenceSearch
-from model_check.runs.failures import has_hung, is_failure
-from model_check.runs.run import Run
-from raft_ref.files.text import printable
+from model_check.simulator.consequences.guides import ClusterShape
+from model_check.simulator.consequences.search import ConsequenceSearch
+from model_check.simulator.failures import has_hung, is_failure
+from model_check.simulator.run import Run
+from model_check.support.deadline import Deadline, enforced
+from raft_ref.support.text import printable
 from spec.rules import RULES_BY_ID
 
 STEPS: Mapping[Depth, int] = {"quick": 10_000, "standard": 30_000, "deep": 300_000}
@@ -72,7 +72,8 @@ SHORTENING_STEPS = 3_000
 """The steps charged to a search for shortening a run that turns out to have another cause."""
 TWO_LEADERS = "ElectionSafety"
 """The only lesser violation on the way to `DATA_DAMAGE` that is reported, too."""
-LOST_COMMIT, DIVERGENCE = "LeaderCompleteness", "StateMachineSafety"
+LOST_COMMIT = "LeaderCompleteness"
+DIVERGENCE = "StateMachineSafety"
 DIVERGENCE_DIVISOR = 5
 """Once two leaders of one term have committed different entries, a search goes on for its steps
 divided by this number, in case it finds the worse violation: a lost commit."""
@@ -136,7 +137,8 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
         self._most_steps = BRIEF_STEPS if self._is_brief else STEPS[result.depth]
         if stop_at_first and result.depth == "quick" and fail_on == "any":
             self._most_steps = min(self._most_steps, STEPS_AT_FIRST)
-        self._deadline, self._withheld = deadline, withheld
+        self._deadline = deadline
+        self._withheld = withheld
         self._groups = BlamedViolations(result)
         self._speculation = SpeculativeSearches(result.subject, workers, deadline)
         self._steps_by_search: list[tuple[frozenset[str], int]] = []
@@ -191,7 +193,9 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
 
     def _consequence(self, cause: AnalysedGroup[CounterexampleT]) -> Consequence:
         """Return the consequences of a ranked cause, and why worse ones may have been missed."""
-        names, findings, worst = cause.blamed_on, cause.findings, cause.findings[0]
+        names = cause.blamed_on
+        findings = cause.findings
+        worst = cause.findings[0]
         needs = [
             signature.needs
             for finding in findings
@@ -314,7 +318,8 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
         break A and B, and A, B and C. Its search allows B, and forbids C. If it has already shown
         two leaders, only worse consequences (of a lower `rank`) are wanted.
         """
-        findings, rivals = cause.findings, self._groups.cause_names.rivals(cause.blamed_on)
+        findings = cause.findings
+        rivals = self._groups.cause_names.rivals(cause.blamed_on)
         # A rival is another cause that breaks the same rule. This cause may share its other rules.
         bug_rules = frozenset(violated_by(cause.blamed_on)).union(
             rival.violates for rival in rivals
@@ -369,7 +374,8 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
 
     def _search(self, cause: AnalysedGroup[CounterexampleT], limit: int | None = None) -> None:
         """Run the search for one cause, unless a worker has already run it and found nothing."""
-        planned, searched_names = self._plan_search(cause), frozenset(cause.blamed_on)
+        planned = self._plan_search(cause)
+        searched_names = frozenset(cause.blamed_on)
         if (steps := self._speculation.steps_if_fruitless(planned)) is not None:
             self._steps_by_search.append((searched_names, steps))
             return

@@ -21,11 +21,9 @@ from typing import Self, cast
 from model_check.adequacy import Adequacy
 from model_check.kernel.contracts import ContractError
 from model_check.kernel.counterexample import replay
-from model_check.kernel.deadline import Deadline
 from model_check.kernel.explore import Budget, Exploration
 from model_check.kernel.means import Means
 from model_check.kernel.monitor import TOTALITY
-from model_check.kernel.stop_reason import limit_of
 from model_check.plan.features import ALL_FEATURES, features_in
 from model_check.plan.guided import GuidedSearchRunner
 from model_check.plan.results import SearchFinding, SearchResult
@@ -40,9 +38,11 @@ from model_check.raft.mutants.catalogue import ALL_MUTANTS
 from model_check.raft.own_core import CALLED, mutant_named, never_called
 from model_check.raft.system import AnyDiskAction
 from model_check.raft.vacuity import search_adequacy
-from model_check.runs.consequences.guides import ClusterShape
-from model_check.runs.core import CoreServers, Swarm, bounds_with, events_with
-from model_check.runs.run import Run
+from model_check.simulator.consequences.guides import ClusterShape
+from model_check.simulator.core import CoreServers, Swarm, bounds_with, events_with
+from model_check.simulator.run import Run
+from model_check.support.deadline import Deadline
+from model_check.support.stop_reason import limit_of
 from raft_ref import Message, disk
 from raft_ref.features import MEMBERSHIP, WAYS_TO_SEND, supported
 from spec.milestones import RaftMilestone, reachable_milestones
@@ -262,7 +262,8 @@ class CoreSubject(Subject[CheckResult]):
         compiled = Means(workers=1, eager=is_usual)
         budget = Budget(max_states=None if is_usual else _MOST_STATES, deadline=deadline)
         result = check(setup, budget, compiled if search.is_compiled else Means(engine="reference"))
-        found, violation = result.exploration, result.exploration.violation
+        found = result.exploration
+        violation = result.exploration.violation
         is_cut = limit_of(found.stopped_by) == "states"
         return SearchResult(
             search=search,
@@ -285,14 +286,16 @@ class CoreSubject(Subject[CheckResult]):
 
     def observed(self, counterexample: CheckResult) -> ObservedRun:
         """Return the run and steps of ``counterexample``, and a checker of its rules."""
-        run, checker = counterexample.counterexample, counterexample.setup.bounds.checker
+        run = counterexample.counterexample
+        checker = counterexample.setup.bounds.checker
         assert run is not None
         return ObservedRun(run, [*core_steps(run.moments)], replace(checker, profile=self.profile))
 
     def servers_like(self, counterexample: CheckResult, shape: ClusterShape) -> CoreServers:
         """Return a cluster of the size ``shape`` with the settings of ``counterexample``: its
         features, initial term and index, and limits on messages."""
-        original, features = counterexample.setup.bounds, features_in(counterexample.setup.bounds)
+        original = counterexample.setup.bounds
+        features = features_in(counterexample.setup.bounds)
         sizes = Bounds(
             max_entries=original.max_entries, window=original.window, max_size=original.max_size
         )
@@ -334,7 +337,8 @@ def _confirmed(run: Run[Message]) -> SearchFinding[CheckResult]:
     Raises:
         ContractError: if the violation does not recur.
     """
-    name, setup = run.violated or "", run.servers.setup
+    name = run.violated or ""
+    setup = run.servers.setup
     actions = cast("list[AnyDiskAction]", [move.action for move in run.moves])
     others = frozenset({*PROPERTY_NAMES, *RULES_BY_ID} - {name})
     setups = (replace(setup, ignored=ignored) for ignored in (setup.ignored - {TOTALITY}, others))

@@ -28,10 +28,7 @@ from tempfile import TemporaryDirectory
 from threading import Thread
 from typing import Any, Generic, NamedTuple
 
-from model_check.kernel.deadline import REPLAY_GRACE, Deadline, OutOfTime, enforced
 from model_check.kernel.explore import COMPILING
-from model_check.kernel.stop_reason import StopReason
-from model_check.kernel.worker_processes import LOSS, WorkerLost, leaving_interrupts_to_the_parent
 from model_check.plan.claims import FindingClaims
 from model_check.plan.reference import missed_situations
 from model_check.plan.results import CounterexampleT, SearchResult
@@ -44,7 +41,10 @@ from model_check.plan.search import (
 )
 from model_check.plan.subject import NONDETERMINISM, Subject
 from model_check.plan.verdict import PlanResult
-from model_check.runs.failures import is_known
+from model_check.simulator.failures import is_known
+from model_check.support.deadline import REPLAY_GRACE, Deadline, OutOfTime, enforced
+from model_check.support.stop_reason import StopReason
+from model_check.support.worker_processes import LOSS, WorkerLost, leaving_interrupts_to_the_parent
 
 POLL = 0.2
 """Seconds to wait for a worker before checking the deadline and the compiler again."""
@@ -183,7 +183,9 @@ class _Queue(Generic[CounterexampleT]):
         *,
         stop_at_first: bool,
     ) -> None:
-        self._subject, self._deadline, self._workers = subject, deadline, workers
+        self._subject = subject
+        self._deadline = deadline
+        self._workers = workers
         self._stop_at_first = stop_at_first
         self._claims = (FindingClaims(claims, position) for position in itertools.count())
         """Yields the claims for each submitted search, numbered in the order of submission."""
@@ -197,7 +199,8 @@ class _Queue(Generic[CounterexampleT]):
 
     def begin(self, searches: Sequence[PlannedSearch]) -> None:
         """Replace the contents of the queue with ``searches``."""
-        self._waiting, self._begun = deque(searches), deque()
+        self._waiting = deque(searches)
+        self._begun = deque()
 
     def next_result(self, known: frozenset[str]) -> SearchResult[CounterexampleT]:
         """Return the result of the next search, which need not find the ``known`` violations again.
@@ -284,7 +287,8 @@ class _Queue(Generic[CounterexampleT]):
 
     def _submit(self, workers: Workers, known: frozenset[str]) -> None:
         """Give each idle worker a search. The compiler counts as one worker."""
-        deadline, is_compiling = self._deadline, self._is_compiling()
+        deadline = self._deadline
+        is_compiling = self._is_compiling()
         idle = max(1, workers.count - is_compiling) - sum(
             not future.done() for _, future in self._begun
         )

@@ -10,7 +10,7 @@ from dataclasses import replace
 from itertools import combinations
 
 from model_check.raft.bounds import ASYNC_DISK, Bounds, following
-from model_check.runs.core import bounds_with
+from model_check.simulator.core import bounds_with
 from raft_ref.features import EXCLUSIVE, FEATURES, NEEDS, all_events_of, supported
 
 ALL_FEATURES = frozenset({*FEATURES, ASYNC_DISK})
@@ -39,7 +39,8 @@ def bounds_for(features: frozenset[str]) -> Bounds:
     """
     on = features.union(NEEDS[name][0] for name in features - supported(features))
     events = all_events_of(on)
-    changes, is_async = "change" in events, ASYNC_DISK in on
+    changes = "change" in events
+    is_async = ASYNC_DISK in on
     lines = {
         "timeout 1": True,
         "request 1": True,

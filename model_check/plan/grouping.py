@@ -31,8 +31,8 @@ from model_check.findings.stall import PROGRESS, Stall
 from model_check.plan.results import CounterexampleT, SearchFinding
 from model_check.plan.subject import Subject
 from model_check.plan.verdict import PlanResult
-from model_check.runs.consequences.cause_names import CauseNames, violated_by
-from model_check.runs.consequences.causes import (
+from model_check.simulator.consequences.cause_names import CauseNames, violated_by
+from model_check.simulator.consequences.causes import (
     Blame,
     all_causes,
     are_liveness_rules,
@@ -40,12 +40,12 @@ from model_check.runs.consequences.causes import (
     rules_to_blame,
     single_causes,
 )
-from model_check.runs.consequences.dependence import earlier_corruption, needed_breaches
-from model_check.runs.consequences.guides import Guide, guide_of
-from model_check.runs.consequences.induced import induced_breaches
-from model_check.runs.consequences.repaired_run import RecordedRun
-from model_check.runs.failures import is_failure, is_stall
-from model_check.runs.guided.earlier_violations import EarlierViolations
+from model_check.simulator.consequences.dependence import earlier_corruption, needed_breaches
+from model_check.simulator.consequences.guides import Guide, guide_of
+from model_check.simulator.consequences.induced import induced_breaches
+from model_check.simulator.consequences.repaired_run import RecordedRun
+from model_check.simulator.failures import is_failure, is_stall
+from model_check.simulator.guided.earlier_violations import EarlierViolations
 from spec.monitor.run import RuleViolation, rule_violations
 from spec.rules import RULES_BY_ID
 

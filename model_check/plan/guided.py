@@ -1,8 +1,9 @@
 """Takes the random or played runs of one search, and turns their violations into findings.
 
-`GuidedSearchRunner.result` picks the search of `model_check.runs` that takes the runs; `result_of`
-runs a given search. For each label, the search keeps its simplest run as the *witness*. Each
-witness is then shortened, and confirmed by an independent replay, which gives a `SearchFinding`.
+`GuidedSearchRunner.result` picks the search of `model_check.simulator` that takes the runs;
+`result_of` runs a given search. For each label, the search keeps its simplest run as the *witness*.
+Each witness is then shortened, and confirmed by an independent replay, which gives a
+`SearchFinding`.
 
 There are two exceptions. If a witness shows a harmless deviation, the subject allows it and the
 search ends at once, to be repeated under the new rules. If an earlier search on another worker has
@@ -17,7 +18,6 @@ from functools import partial
 from typing import Generic
 
 from model_check.findings.signature import Signature
-from model_check.kernel.deadline import Deadline, OutOfTime
 from model_check.kernel.explore import without_garbage_collection
 from model_check.plan.aged import OldClusterSearch
 from model_check.plan.results import CounterexampleT, SearchFinding, SearchResult
@@ -32,18 +32,20 @@ from model_check.plan.search import (
     strata_of,
 )
 from model_check.plan.subject import Subject
-from model_check.runs.failures import TOO_MANY, is_known
-from model_check.runs.guided.clients import ClientSearch
-from model_check.runs.guided.continuing import ContinuingSearch
-from model_check.runs.guided.disks import DiskSearch
-from model_check.runs.guided.guarantees import GuaranteeSearch
-from model_check.runs.guided.rivals import RivalSearch
-from model_check.runs.guided.search import GuidedSearch, SearchCoverage
-from model_check.runs.run import Run
-from model_check.runs.servers import MessageT, Servers
+from model_check.simulator.failures import TOO_MANY, is_known
+from model_check.simulator.guided.clients import ClientSearch
+from model_check.simulator.guided.continuing import ContinuingSearch
+from model_check.simulator.guided.disks import DiskSearch
+from model_check.simulator.guided.guarantees import GuaranteeSearch
+from model_check.simulator.guided.rivals import RivalSearch
+from model_check.simulator.guided.search import GuidedSearch, SearchCoverage
+from model_check.simulator.run import Run
+from model_check.simulator.servers import MessageT, Servers
+from model_check.support.deadline import Deadline, OutOfTime
 from spec.rules import RULES_BY_ID
 
-RESERVED_SECONDS, RESERVED_SHARE = 5.0, 0.1
+RESERVED_SECONDS = 5.0
+RESERVED_SHARE = 0.1
 """The time at the end of the budget that is reserved for shortening a late finding: this many
 seconds, but at most this share of the budget."""
 SHORTEN_AT_ONCE_SHARE = 0.6
@@ -66,7 +68,9 @@ class GuidedSearchRunner(Generic[CounterexampleT, MessageT]):
         kept: dict[str, SearchFinding[CounterexampleT]] | None = None,
     ) -> None:
         self._kept = {} if kept is None else kept
-        self._subject, self._search, self._deadline = subject, search, deadline
+        self._subject = subject
+        self._search = search
+        self._deadline = deadline
         self._servers: Servers[MessageT] = servers
         self._confirm: Callable[[Run[MessageT]], SearchFinding[CounterexampleT]] = confirmed
         self._last_confirmed: tuple[object, SearchFinding[CounterexampleT]] | None = None
@@ -133,7 +137,8 @@ class GuidedSearchRunner(Generic[CounterexampleT, MessageT]):
     def _search_until_deviation(self, search: ContinuingSearch[MessageT], *, goes_on: bool) -> bool:
         """Take the runs of ``search``. Stop and return True if a violation proves to be a harmless
         deviation that the subject allows from now on, since that changes the rules for all runs."""
-        subject, deadline = self._subject, self._deadline
+        subject = self._subject
+        deadline = self._deadline
         search.ends_runs_at_witness = not goes_on
         for labels in search.discoveries(self._steps, strata_of(self._search)):
             witnesses = (search.witnesses[label] for label in labels if subject.may_clear(label))

@@ -18,21 +18,22 @@ from itertools import chain
 from pathlib import Path
 from typing import Any
 
+from model_check.building.known_bugs import KnownBug, matching_bugs, without_consequences
+from model_check.building.target import Target
 from model_check.encoding.messages import AdapterMessage
 from model_check.findings.base import kind_of
 from model_check.findings.settings import SettingValue
 from model_check.findings.signature import Signature
 from model_check.findings.stall import Stall
-from model_check.kernel.deadline import Deadline
 from model_check.plan.adapter.setups import setup_for
 from model_check.plan.adapter.subject import AdapterSubject, KnownBugs
 from model_check.plan.results import SearchFinding
 from model_check.raft.age import OLD, age_of
 from model_check.raft.bounds import Bounds
-from model_check.runs.guided.continuing import ContinuingChecker
-from model_check.runs.healing.phase import with_phase_of
-from model_check.runs.run import Run
-from model_check.runs.shorten import shortened_within
+from model_check.simulator.guided.continuing import ContinuingChecker
+from model_check.simulator.healing.phase import with_phase_of
+from model_check.simulator.run import Run
+from model_check.simulator.shorten import shortened_within
 from model_check.stepped.confirming.finding import ReplayedViolation
 from model_check.stepped.protocol.observed import settings_of
 from model_check.stepped.protocol.process import AdapterFailed
@@ -42,8 +43,7 @@ from model_check.stepped.schedules.parser import ScheduleError, parse_text_sched
 from model_check.stepped.schedules.steps import TextSchedule
 from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.servers.against import comparison_with
-from model_check.targets.known_bugs import KnownBug, matching_bugs, without_consequences
-from model_check.targets.target import Target
+from model_check.support.deadline import Deadline
 from spec.properties import PROPERTY_NAMES
 
 _UNREADABLE = ScheduleError, OSError, UnicodeError

@@ -15,8 +15,8 @@ from functools import partial
 from model_check.plan.features import ALL_FEATURES
 from model_check.plan.search import Depth, LargeRuns, SubjectKind
 from model_check.raft.bounds import ASYNC_DISK, Bounds
-from model_check.runs.choosers import loads
-from model_check.runs.guided.large import Stratum
+from model_check.simulator.choosers import loads
+from model_check.simulator.guided.large import Stratum
 
 _COSTLY = frozenset({ASYNC_DISK, "max_size_per_append"})
 """The features that make a large run many times slower, and so are left to smaller runs."""
@@ -111,7 +111,8 @@ to shorten."""
 
 MOST_ADDED_STEPS = 400
 """The most steps that `_for_adapters` adds to a stratum."""
-SMALLER_SIZE, FEWER_STEPS = 270, 1_200
+SMALLER_SIZE = 270
+FEWER_STEPS = 1_200
 """The limits on the size and the steps of a stratum in a `smaller` search."""
 
 

@@ -12,7 +12,6 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from typing import Any, TypeAlias
 
-from model_check.kernel.deadline import INTERRUPT, Deadline
 from model_check.kernel.explore import ignore
 from model_check.plan.adapter.subject import adapter_subject
 from model_check.plan.core import CoreSubject
@@ -37,6 +36,7 @@ from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.core import COMMAND
 from model_check.stepped.protocol.process import STEP_TIMEOUT
 from model_check.stepped.setup import AdapterSetup
+from model_check.support.deadline import INTERRUPT, Deadline
 from raft_ref.features import WAYS_TO_SEND
 
 CellKey: TypeAlias = tuple[PlannedSearch, str | None]
@@ -53,7 +53,8 @@ def measure_cell(kind: SubjectKind, search: PlannedSearch, mutant: str | None) -
         KeyboardInterrupt: on an interrupt.
     """
     with _subject(kind, search, mutant) as subject:
-        started, deadline = _processor_time(), Deadline(SECONDS_PER_CELL)
+        started = _processor_time()
+        deadline = Deadline(SECONDS_PER_CELL)
         findings = subject.run(search, frozenset(), deadline).findings
         seconds = round(_processor_time() - started, 2)
     if deadline.ended == INTERRUPT:

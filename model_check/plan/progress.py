@@ -6,6 +6,7 @@ prints after each search.
 
 from __future__ import annotations
 
+from model_check.building.target import target_of
 from model_check.output.rows import count
 from model_check.plan.adapter.subject import AdapterSubject
 from model_check.plan.results import CounterexampleT, SearchResult
@@ -14,7 +15,6 @@ from model_check.plan.verdict import PlanResult, duration_text
 from model_check.stepped.describe_violation import plain_name
 from model_check.stepped.self_test.simulation import MOST_SLOWDOWN
 from model_check.stepped.simulation.search import REQUEST_STEPS
-from model_check.targets.target import target_of
 
 OVERDUE_SECONDS = 3
 """The delay of a search after which the status line drops its estimate."""
@@ -25,7 +25,8 @@ def describe_progress(so_far: PlanResult[CounterexampleT], waited: float = 0) ->
     """Return the status line: the searches that are done, their findings, and the time left.
     ``waited`` is the number of seconds since the last search ended."""
     found = f", {count(len(so_far.search_findings), 'finding')}" if so_far.search_findings else ""
-    left, seconds = "", so_far.seconds_to_go
+    left = ""
+    seconds = so_far.seconds_to_go
     if seconds and waited > min(seconds, 2 * so_far.seconds_to_next) + OVERDUE_SECONDS:
         left = f", the next is slower than estimated ({duration_text(waited)} so far)"
     elif seconds:

@@ -6,14 +6,14 @@ situation as untested.
 
 from __future__ import annotations
 
-from model_check.kernel.deadline import Deadline
 from model_check.plan.results import CounterexampleT
 from model_check.plan.verdict import PlanResult
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.situations import Situation
-from model_check.runs.core import CoreServers, Swarm
-from model_check.runs.guided.search import GuidedSearch
+from model_check.simulator.core import CoreServers, Swarm
+from model_check.simulator.guided.search import GuidedSearch
+from model_check.support.deadline import Deadline
 from spec.rules import RULES_BY_ID
 
 STEP_SHARE = 0.04

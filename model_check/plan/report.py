@@ -27,7 +27,7 @@ from model_check.plan.search import Depth, ExhaustiveSearch
 from model_check.plan.verdict import PlanResult
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import CheckResult, Setup
-from model_check.runs.guided.extent import RunExtent
+from model_check.simulator.guided.extent import RunExtent
 
 _FindingPartT = TypeVar("_FindingPartT", bound=ReportPart)
 _CausePartT = TypeVar("_CausePartT", bound="CausePart")

@@ -15,8 +15,8 @@ from model_check.findings.signature import RunSignatures
 from model_check.findings.stall import PROGRESS
 from model_check.plan.search import PlannedSearch
 from model_check.raft.check import CheckResult
-from model_check.runs.failures import is_known
-from model_check.runs.guided.search import SearchCoverage
+from model_check.simulator.failures import is_known
+from model_check.simulator.guided.search import SearchCoverage
 from spec.monitor.run import RuleViolation
 
 if TYPE_CHECKING:

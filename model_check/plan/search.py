@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Literal, Self, TypeAlias, TypeGuard, get_args
 
 from model_check.plan.features import features_in
 from model_check.raft.bounds import Bounds
-from model_check.runs.guided.large import Stratum
+from model_check.simulator.guided.large import Stratum
 
 if TYPE_CHECKING:
     from model_check.raft.system import RaftAction
@@ -137,7 +137,8 @@ class SimulatedRuns(RandomRuns):
     def scaled(self, share: float) -> Self:
         """Return the search with a ``share`` of its simulation. The replays shrink less, since most
         new kinds of steps come early."""
-        seconds, steps = self.simulation_seconds * share, ceil(self.steps * sqrt(share))
+        seconds = self.simulation_seconds * share
+        steps = ceil(self.steps * sqrt(share))
         return replace(self, simulation_seconds=seconds, steps=steps)
 
 

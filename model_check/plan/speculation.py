@@ -17,14 +17,14 @@ from functools import partial
 from typing import Any, Generic
 
 from model_check.findings.signature import Baseline
-from model_check.kernel.deadline import Deadline, enforced
 from model_check.plan.execution import Workers
 from model_check.plan.results import CounterexampleT
 from model_check.plan.subject import Subject
 from model_check.plan.tasks import awaited, submitted
-from model_check.runs.consequences.guides import ClusterShape, Guide, known_guides
-from model_check.runs.consequences.search import ConsequenceSearch
-from model_check.runs.servers import Servers
+from model_check.simulator.consequences.guides import ClusterShape, Guide, known_guides
+from model_check.simulator.consequences.search import ConsequenceSearch
+from model_check.simulator.servers import Servers
+from model_check.support.deadline import Deadline, enforced
 
 
 @dataclass(frozen=True)
@@ -80,8 +80,10 @@ class ConsequenceSearchKey(Generic[CounterexampleT]):
                 seed=f"{subject.seed} {' '.join(sorted(self.bug_rules))}",
                 before_each=before_each,
             )
-            search.takes_any_damage, search.unwanted = self.takes_any_damage, {*self.unwanted}
-            search.avoided, search.must_convince = self.avoided, {*self.must_convince}
+            search.takes_any_damage = self.takes_any_damage
+            search.unwanted = {*self.unwanted}
+            search.avoided = self.avoided
+            search.must_convince = {*self.must_convince}
             yield search
 
 
@@ -91,7 +93,9 @@ class SpeculativeSearches(Generic[CounterexampleT]):
     def __init__(
         self, subject: Subject[CounterexampleT], workers: Workers | None, deadline: Deadline
     ) -> None:
-        self._subject, self._workers, self._deadline = subject, workers, deadline
+        self._subject = subject
+        self._workers = workers
+        self._deadline = deadline
         self._waiting: list[ConsequenceSearchKey[CounterexampleT]] = []
         self._begun: dict[ConsequenceSearchKey[CounterexampleT], Future[int | None]] = {}
 

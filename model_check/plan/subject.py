@@ -27,7 +27,6 @@ from model_check.findings.conditions import LEADER_WITHOUT_VOTE
 from model_check.findings.consequence import CLIENT_ANSWERS, SPOILS_ANSWERS
 from model_check.findings.signature import Baseline, Signature, covering
 from model_check.kernel.counterexample import Replay
-from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.monitor import TOTALITY
 from model_check.kernel.node import ExternalFailure
 from model_check.plan.claims import FindingClaims
@@ -37,12 +36,13 @@ from model_check.plan.results import CounterexampleT, SearchFinding, SearchResul
 from model_check.plan.search import Depth, PlannedSearch, RandomRuns, SubjectKind, simulates_quorums
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.setup import NetworkName
-from model_check.runs.against.comparison import BaseComparison
-from model_check.runs.consequences.guides import ClusterShape
-from model_check.runs.guided.variants import VariantRun
-from model_check.runs.run import Run
-from model_check.runs.servers import Servers
-from model_check.runs.shorten import shortened_within
+from model_check.simulator.against.comparison import BaseComparison
+from model_check.simulator.consequences.guides import ClusterShape
+from model_check.simulator.guided.variants import VariantRun
+from model_check.simulator.run import Run
+from model_check.simulator.servers import Servers
+from model_check.simulator.shorten import shortened_within
+from model_check.support.deadline import Deadline, enforced
 from spec.extensions.membership.rules import removed_leader
 from spec.milestones import RaftMilestone
 from spec.monitor.checker import RuleChecker
@@ -55,7 +55,8 @@ NONDETERMINISM = "nondeterminism"
 SHARE_AFTER_HARMLESS = 0.05
 """With ``stop_at_first``, the share of a simulation that is still run after a finding that risks no
 data, to look for a worse finding. The check has failed already, so no pass relies on it."""
-STARTS_AFTER_SHORTENING, MOST_SPARED_SHARE = 6, 0.25
+STARTS_AFTER_SHORTENING = 6
+MOST_SPARED_SHARE = 0.25
 """Shortening leaves time to confirm and locate its run: that of this many starts of the adapter,
 but at most this share of the budget."""
 
@@ -314,7 +315,8 @@ class Subject(ABC, Generic[CounterexampleT]):
         # After a violation such as two leaders, wrong answers to clients are no separate finding.
         ignored = ignored if ignored.isdisjoint(SPOILS_ANSWERS) else ignored | {CLIENT_ANSWERS}
         while True:
-            profile, result = self.profile, self.search(search, ignored, deadline, goes_on=goes_on)
+            profile = self.profile
+            result = self.search(search, ignored, deadline, goes_on=goes_on)
             with deadline.finishing() if result.findings else nullcontext():
                 findings = tuple(filter(None, map(self.uncleared, result.findings)))
             if self.profile == profile:
@@ -360,11 +362,14 @@ class Subject(ABC, Generic[CounterexampleT]):
         if not (self.may_clear(finding.names[0]) or finding.names[0] in self.profile.weakened):
             # No deviation concerns this violation, so the search for a profile is skipped.
             return False
-        start, findings = self._initial_profile or self.profile, (*self.tolerated, finding)
+        start = self._initial_profile or self.profile
+        findings = (*self.tolerated, finding)
         violations = [*map(self._violating_run, findings)]
         found = clearing(start, self.fallbacks, violations)
         if found is not None and found != self.profile:
-            self._initial_profile, self.profile, self.tolerated = start, found, findings
+            self._initial_profile = start
+            self.profile = found
+            self.tolerated = findings
         name = finding.names[0]
         is_unexplained = found is None and self.tolerated and name not in dict(self.uncombined)
         alone = clearing(start, self.fallbacks, violations[-1:]) if is_unexplained else None
@@ -398,7 +403,8 @@ class Subject(ABC, Generic[CounterexampleT]):
         A search that ends at a finding is `run` again with that finding ignored, so that it hides
         no other. An interrupt or the deadline gives an incomplete result.
         """
-        started, planned = time.monotonic(), search
+        started = time.monotonic()
+        planned = search
         last: SearchResult[CounterexampleT] = SearchResult(search=search)
         findings: list[SearchFinding[CounterexampleT]] = []
         try:

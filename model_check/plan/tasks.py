@@ -15,10 +15,10 @@ from contextlib import closing, suppress
 from functools import partial
 from typing import Any, TypeAlias, TypeVar
 
-from model_check.kernel.deadline import Deadline
-from model_check.kernel.worker_processes import leaving_interrupts_to_the_parent
 from model_check.plan.execution import POLL, Workers
 from model_check.plan.subject import Subject
+from model_check.support.deadline import Deadline
+from model_check.support.worker_processes import leaving_interrupts_to_the_parent
 
 _ResultT = TypeVar("_ResultT")
 SubjectTask: TypeAlias = Callable[[Subject[Any], Deadline], Iterable[_ResultT]]

@@ -19,15 +19,15 @@ from typing import TypeAlias
 
 from model_check.findings.conditions import unusual
 from model_check.findings.signature import Signature, covering
-from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.monitor import TOTALITY
 from model_check.plan.execution import Workers
 from model_check.plan.results import CounterexampleT, SearchFinding
 from model_check.plan.subject import Subject
 from model_check.plan.tasks import results_in_order
 from model_check.plan.verdict import PlanResult
-from model_check.runs.consequences.causes import are_liveness_rules
-from model_check.runs.guided.variants import VariantRun
+from model_check.simulator.consequences.causes import are_liveness_rules
+from model_check.simulator.guided.variants import VariantRun
+from model_check.support.deadline import Deadline, enforced
 
 MOST_CAUSES = 3
 """The maximum number of variants of one clause of a rule that are shortened for a report."""

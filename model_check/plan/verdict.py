@@ -30,7 +30,6 @@ from model_check.findings.base import OldViolations
 from model_check.findings.consequence import Consequence
 from model_check.findings.controls import Control, ControlResult, why_inconclusive
 from model_check.findings.grouping import ViolationGroup
-from model_check.kernel.stop_reason import limit_of
 from model_check.plan.detection import Detection, detection
 from model_check.plan.plan import estimated_seconds
 from model_check.plan.results import CounterexampleT, SearchFinding, SearchResult
@@ -39,11 +38,12 @@ from model_check.plan.subject import Subject
 from model_check.raft.bounds import ASYNC_DISK
 from model_check.raft.situations import Situation
 from model_check.raft.vacuity import NO_COMMIT, NO_LEADER
-from model_check.runs.guided.extent import RunExtent, greatest
-from model_check.runs.guided.guarantees import RESTORED_SNAPSHOT
-from model_check.runs.healing.exemptions import REMEDIES
-from model_check.runs.healing.healed import Healed
+from model_check.simulator.guided.extent import RunExtent, greatest
+from model_check.simulator.guided.guarantees import RESTORED_SNAPSHOT
+from model_check.simulator.healing.exemptions import REMEDIES
+from model_check.simulator.healing.healed import Healed
 from model_check.support.caller import for_caller
+from model_check.support.stop_reason import limit_of
 from raft_ref import Compact
 from raft_ref.event_kinds import EVENT_KINDS
 from raft_ref.features import FEATURES
@@ -230,10 +230,8 @@ class PlanResult(Generic[CounterexampleT]):
     def detection(self) -> Detection:
         """The mutants that a check with these completed searches and this coverage finds."""
         measured = (result for result in self.completed if not result.search.is_resized)
-        searches, subject = (
-            {result.search.name: result.unjudged for result in measured},
-            self.subject,
-        )
+        searches = {result.search.name: result.unjudged for result in measured}
+        subject = self.subject
         return detection(
             subject.kind, searches, subject.invisible(), subject.features, self.situations
         )
@@ -438,7 +436,8 @@ def _usual_pace(timed: Sequence[tuple[float, float]]) -> float:
 
     For example, searches of equal work that took 1, 1 and 20 seconds count as 1, 1 and 3.
     """
-    total, done = sum(work for _, work in timed), 0.0
+    total = sum(work for _, work in timed)
+    done = 0.0
     for pace, share in sorted((seconds / work, work / total) for seconds, work in timed):
         done += share
         # This is the median of the paces, weighted by work.

@@ -15,8 +15,8 @@ from threading import current_thread, main_thread
 from traceback import walk_stack
 from types import FrameType
 
-from model_check.kernel.deadline import OutOfTime
 from model_check.raft.system import RaftNode
+from model_check.support.deadline import OutOfTime
 
 STEP_SECONDS = 10.0
 """The limit on a step, in processor time: a busy machine or a debugger uses up none."""

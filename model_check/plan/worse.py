@@ -11,11 +11,11 @@ from dataclasses import replace
 
 from model_check.findings.consequence import CASCADING_VIOLATIONS, DATA_DAMAGE, Consequence
 from model_check.findings.stall import PROGRESS
-from model_check.kernel.deadline import Deadline
 from model_check.kernel.monitor import TOTALITY
 from model_check.plan.results import CounterexampleT
 from model_check.plan.search import PlannedSearch, PlayedSchedules, RandomRuns, RivalRuns
 from model_check.plan.verdict import PlanResult
+from model_check.support.deadline import Deadline
 
 RANDOM_STEPS = 2_000
 """The steps of the random search."""

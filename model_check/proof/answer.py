@@ -58,7 +58,8 @@ def proof_answer(
     )
     untried = len({each.name for each in proof.unknown if each.attempts == 0})
     if failure and (failure.example or failure.run):
-        causes, advice = [], "exclude this state by an invariant, or this step by a rule"
+        causes = []
+        advice = "exclude this state by an invariant, or this step by a rule"
         if failure.run:
             rule, run = failure.run
             causes = [Cause(findings=[finding_without(rule, run)])]

@@ -56,7 +56,8 @@ _SHOWN = re.compile("current_term|has_voted|voted_for|role|commit_index|log_|wri
 
 def failure_headline(failure: ProofFailure) -> str:
     """The reason why a proof fails, if a counterexample or a run shows it."""
-    kind, lacks = failure.obligation.kind, ", ".join(sorted(failure.theory.induction().without))
+    kind = failure.obligation.kind
+    lacks = ", ".join(sorted(failure.theory.induction().without))
     reason = "a step breaks an invariant" if kind == "consecution" else "a claim does not follow"
     reason = reason if failure.example else "a run breaks a property"
     return f"the proof fails{lacks and f' without {lacks}'}: {reason}"
@@ -64,8 +65,10 @@ def failure_headline(failure: ProofFailure) -> str:
 
 def failure_rows(failure: ProofFailure) -> Iterator[Row]:
     """The claim that is not proved, its counterexample, and whether a run can reach that."""
-    own, whole = failure.obligation, type(failure.theory)()
-    proof, without = whole.induction(), failure.theory.induction().without
+    own = failure.obligation
+    whole = type(failure.theory)()
+    proof = whole.induction()
+    without = failure.theory.induction().without
     lemmas = [*proof.consequences, *(each for it in proof.actions for each in it.lemmas)]
     texts = {it.name: getdoc(it.proof) for it in (*proof.step_lemmas, *(it.lemma for it in lemmas))}
     texts |= {it.name: it.statement for it in (*CONSEQUENCES, *proof.invariants)}
@@ -98,8 +101,10 @@ class _Example:
     """A counterexample to induction as servers, logs and messages."""
 
     def __init__(self, failure: ProofFailure, found: CounterexampleToInduction) -> None:
-        self._found, self._proof = found, failure.theory.induction()
-        self._nodes, self._read = found.domains.values("Node"), list[str]()
+        self._found = found
+        self._proof = failure.theory.induction()
+        self._nodes = found.domains.values("Node")
+        self._read = list[str]()
         self._ranges: dict[Sort, list[int]] = {
             sort: sorted({found.model.value(it.head) or 1 for it in found.domains.values(sort)})
             for sort in ("Node", "Quorum", "Entry", "Message", "Members")
@@ -124,7 +129,8 @@ class _Example:
         value: int = self.value(getattr(state, symbol.head)(*names), given)
         if not _SHOWN.match(symbol.head):
             texts = [self._named(name.sort, given[name.head]) for name in names]
-            result, equation = self._named(symbol.sort, value), f"{symbol.head}({', '.join(texts)})"
+            result = self._named(symbol.sort, value)
+            equation = f"{symbol.head}({', '.join(texts)})"
             fact = _FACTS.get(symbol.head, "").format(*texts, value=result, no=" not" * (not value))
             self._read.append(fact or f"{equation.removesuffix('()')} = {result}")
         return value
@@ -143,7 +149,8 @@ class _Example:
 
     def rows(self, does: str) -> Iterator[Row]:
         """The servers, the step, the servers that it changes, and the history that matters."""
-        own, proof = self._found.obligation, self._proof
+        own = self._found.obligation
+        proof = self._proof
         if is_of_step(own):
             yield "before", self._server(ANY_STEP.server, ANY_STEP.before)
             yield "step", self._step(ANY_STEP, does or "takes a step")
@@ -172,11 +179,13 @@ class _Example:
 
     def _server(self, node: Expr, server: SymbolicServer) -> str:
         role = dict(enumerate(get_args(RoleName))).get(self.value(server.role), "no role")
-        stored, commit = self._stored(server), self.value(server.commit_index)
+        stored = self._stored(server)
+        commit = self.value(server.commit_index)
         return f"{self._text(node)}: {role}, {stored}, commit {commit}"
 
     def _stored(self, server: vocabulary.SymbolicPersistent) -> str:
-        value, log = self.value, server.log
+        value = self.value
+        log = server.log
         base = max(value(log.base), 0)
         snapshot = f"(snapshot to index {base} of term {value(log.base_term)}) " * bool(base)
         entries = (self._text(log.at(expr_of(at + 1))) for at in range(base, value(log.length)))
@@ -184,7 +193,9 @@ class _Example:
         return stored_text(value(server.current_term), vote, f"{snapshot}[{' '.join(entries)}]")
 
     def _step(self, step: SymbolicStep, does: str) -> str:
-        event, output, text = step.event, step.output, self._text
+        event = step.event
+        output = step.output
+        text = self._text
         causes = {event.is_timeout: "times out", event.is_restart: "restarts"}
         causes[event.is_receipt] = f"receives {text(event.message)}"
         place = f"index {text(output.index)}"
@@ -198,7 +209,8 @@ class _Example:
         return self._named(expr.sort, self.value(expr))
 
     def _named(self, sort: Sort, number: int) -> str:
-        own, value = constant(f"{sort}_{number}", sort), self.value
+        own = constant(f"{sort}_{number}", sort)
+        value = self.value
         if sort == "Quorum":
             inside = (self._text(it) for it in self._nodes if value(vocabulary.is_member(it, own)))
             return f"{{{', '.join(inside)}}}"

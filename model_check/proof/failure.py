@@ -11,7 +11,6 @@ from contextlib import suppress
 from time import monotonic
 from typing import NamedTuple
 
-from model_check.kernel.deadline import Deadline, enforced
 from model_check.proof import finite_models
 from model_check.proof.finite_models import AnyTheory, CounterexampleToInduction
 from model_check.proof.prove import ProofQuestion, ProofResult, Strategy, discharge, prove
@@ -19,6 +18,7 @@ from model_check.proof.solvers import SolverName, missing
 from model_check.raft.most_general import MostGeneralRun
 from model_check.rules.necessity import NECESSITY
 from model_check.rules.runs import run_without
+from model_check.support.deadline import Deadline, enforced
 from spec.proof.induction import Obligation
 from spec.rules import RULES_BY_ID
 

@@ -17,9 +17,9 @@ from importlib.resources import files
 from time import monotonic
 from typing import Literal, TypeAlias
 
-from model_check.kernel.deadline import Deadline, enforced
-from model_check.kernel.worker_processes import leaving_interrupts_to_the_parent, workers
 from model_check.proof.solvers import Attempt, SolverName, is_proved
+from model_check.support.deadline import Deadline, enforced
+from model_check.support.worker_processes import leaving_interrupts_to_the_parent, workers
 from spec.proof.induction import Obligation, ObligationKind
 from spec.proof.logic.smtlib import script
 

@@ -20,7 +20,7 @@ from model_check.raft.scripts import check_line, script_limit
 from raft_ref import Command, Config, Log, Members, NodeId, Window
 from raft_ref.disk import WriteCompleted
 from raft_ref.features import WAYS_TO_SEND, features_of
-from raft_ref.files.limits import MAX_RUN_SERVERS, MAX_VALUES
+from raft_ref.support.limits import MAX_RUN_SERVERS, MAX_VALUES
 from spec.extensions.disk.milestones import LOST_WRITE, OUTSTANDING_WRITE
 from spec.extensions.leases.clocks import BoundedClockDrift
 from spec.extensions.membership.milestones import LEARNER_PROMOTED

@@ -19,7 +19,7 @@ from model_check.raft.system import AnyDiskAction
 from model_check.raft.vacuity import unexercised, vacuous
 from raft_ref import Message, NodeState, Output
 from raft_ref.disk import ServerEvent
-from raft_ref.entry.systems import require
+from raft_ref.support.systems import require
 
 __all__ = ["CheckResult", "Means", "RaftReplay", "Setup", "check", "explore_system"]
 

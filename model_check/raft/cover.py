@@ -11,7 +11,6 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, replace
 from typing import TypeAlias
 
-from model_check.kernel.deadline import Deadline
 from model_check.kernel.engine.first_uses import FirstUse, first_uses
 from model_check.kernel.engine.prepared import prepare
 from model_check.kernel.engine.search import CompiledSearch, EngineOptions
@@ -23,6 +22,7 @@ from model_check.kernel.network import Replayable
 from model_check.kernel.system import State
 from model_check.raft.bounds import Bounds
 from model_check.raft.system import RaftAction, RaftNode, raft_system
+from model_check.support.deadline import Deadline
 from raft_ref import Event, Message, NodeId, NodeState
 
 CoreStep: TypeAlias = tuple[NodeId, NodeState, Event]

@@ -126,7 +126,8 @@ def mutant_named(name: str) -> Mutant:
 
 def _replacing(name: str, place: str, wanted: str) -> Mutant:
     """The part of the mutant ``name`` that replaces one function."""
-    given, original = _function(f"{place}:{wanted.rpartition('.')[2]}"), CORE_FUNCTIONS.get(wanted)
+    given = _function(f"{place}:{wanted.rpartition('.')[2]}")
+    original = CORE_FUNCTIONS.get(wanted)
     if original is None:
         raise ValueError(
             f"{place}:{wanted}: the core has no function of this name to replace; raft-ref rules "

@@ -71,7 +71,7 @@ class Situation(NamedTuple):
 
 
 Detailed: TypeAlias = tuple[Situation, tuple[Hashable, ...]]
-"""A situation with the finer distinctions of `model_check.runs.details`."""
+"""A situation with the finer distinctions of `model_check.simulator.details`."""
 
 
 class ServerStateClass(NamedTuple):

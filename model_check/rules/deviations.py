@@ -238,7 +238,8 @@ def explore_deviations(
     on_progress: Callable[[Figures], None] = ignore,
 ) -> Explored:
     """Check the properties on servers that do everything that ``profile`` tolerates."""
-    steps, replaced = StepChecker(scope.servers), profile.replaced_properties
+    steps = StepChecker(scope.servers)
+    replaced = profile.replaced_properties
 
     def uses(deviation: Deviation, step: object) -> bool:
         return any(
@@ -277,7 +278,8 @@ def _guards(profile: Profile) -> Iterator[Rule]:
             yield rule
         for each in profile.promising:
             if each.rule is rule and each.concerns_safety:
-                name, observes = f"promises of {each.id}", each.promises.observes
+                name = f"promises of {each.id}"
+                observes = each.promises.observes
                 yield replace(
                     rule,
                     id=name,

@@ -343,7 +343,8 @@ class RuleRun:
     @property
     def is_as_known(self) -> bool:
         """Whether it is what `NECESSITY` says."""
-        known, found = NECESSITY[self.rule.id], self.explored[-1].exploration
+        known = NECESSITY[self.rule.id]
+        found = self.explored[-1].exploration
         steps = None if self.breaks is None else found.depth
         return (self.need, self.breaks, steps) == (known.need, known.breaks, known.steps)
 

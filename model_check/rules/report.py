@@ -123,7 +123,8 @@ def profiles_report(profiles: Collection[Profile]) -> ProfilesReport:
 
 
 def _rule_part(rule: Rule) -> RulePart:
-    known, bug = NECESSITY.get(rule.id), NEEDED_FOR_LIVENESS.get(rule.id)
+    known = NECESSITY.get(rule.id)
+    bug = NEEDED_FOR_LIVENESS.get(rule.id)
     return part_from(
         RulePart,
         rule,

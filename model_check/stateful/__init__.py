@@ -1,7 +1,7 @@
 """Stateful tests with hypothesis, of any step function or adapter.
 
-An *example* is one run that hypothesis generates. `model_check.runs` takes and checks its steps.
-``tests/test_safety.py`` is a short test of this kind, for the core and three properties.
+An *example* is one run that hypothesis generates. `model_check.simulator` takes and checks its
+steps. ``tests/test_safety.py`` is a short test of this kind, for the core and three properties.
 
 - `machines`, `adapter_machine`: the two public functions, which check their arguments.
 - `rules`: the state machine, by which hypothesis chooses what happens.

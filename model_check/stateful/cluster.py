@@ -1,8 +1,8 @@
 """Takes and checks the moves that hypothesis chooses for one example.
 
 Single random moves rarely complete an election or a replication, so some methods take a whole
-series of moves. Unlike `model_check.runs.goals`, they look only at roles and at the addresses of
-messages, so they also suit an adapter that shows little.
+series of moves. Unlike `model_check.simulator.goals`, they look only at roles and at the addresses
+of messages, so they also suit an adapter that shows little.
 
 Every move goes through `CheckedCluster._take`. At a violation, that repeats the run on new servers
 with the harmless deviations that might allow it. If they do, the example continues on those
@@ -16,10 +16,10 @@ from functools import partial
 from typing import Any, NamedTuple, cast
 
 from model_check.kernel.node import ExternalFailure
-from model_check.runs.configurations import change_towards, last_members
-from model_check.runs.run import NEW_COMMAND, Run, RunMove, SentMessage
-from model_check.runs.servers import Servers
-from model_check.runs.stabilize import Stabilized, deliveries, never, take_moves
+from model_check.simulator.configurations import change_towards, last_members
+from model_check.simulator.run import NEW_COMMAND, Run, RunMove, SentMessage
+from model_check.simulator.servers import Servers
+from model_check.simulator.stabilize import Stabilized, deliveries, never, take_moves
 from raft_ref import (
     ChangeRequest,
     ContactLost,

@@ -13,16 +13,16 @@ from hashlib import sha256
 from typing import Any
 
 from model_check.findings.promises import violation_details
-from model_check.kernel.deadline import Deadline
-from model_check.kernel.user_cache import user_cache
-from model_check.runs.run import Run
-from model_check.runs.shorten import shortened
+from model_check.simulator.run import Run
+from model_check.simulator.shorten import shortened
 from model_check.stepped.describe import AnyMoment, AnyReplay, describe_action
 from model_check.stepped.describe_violation import violation_title
 from model_check.stepped.protocol.observed import AdapterReplay
 from model_check.stepped.schedules.writer import schedule_text
 from model_check.stepped.setup import AdapterSetup
 from model_check.stepped.state_changes import changes
+from model_check.support.deadline import Deadline
+from model_check.support.user_cache import user_cache
 from raft_ref.entry.checker import run_command
 from spec.rules import RULES_BY_ID
 

@@ -25,9 +25,9 @@ from model_check.kernel.node import ExternalFailure
 from model_check.raft.bounds import Bounds
 from model_check.raft.setup import Setup
 from model_check.raft.system import RaftNode, StepFunction
-from model_check.runs.core import CoreServers, Swarm
-from model_check.runs.run import Run
-from model_check.runs.servers import Servers
+from model_check.simulator.core import CoreServers, Swarm
+from model_check.simulator.run import Run
+from model_check.simulator.servers import Servers
 from model_check.stateful.cluster import CheckedCluster, Source
 from model_check.stateful.rules import RaftMachine
 from raft_ref import Config, Event, Message, NodeState, Transition

@@ -17,7 +17,7 @@ from typing import Any
 from model_check.kernel.node import ExternalFailure
 from model_check.raft.bounds import Bounds
 from model_check.raft.setup import Setup
-from model_check.runs.run import Run
+from model_check.simulator.run import Run
 from model_check.stateful.cluster import CheckedCluster
 from model_check.stateful.failure import replay_advice
 from model_check.stateful.implementations import ClusterSource, require_some

@@ -2,7 +2,7 @@
 
 An adapter causes events at the implementation's servers, and reports their states and messages
 (`protocol`). With `vectors`, the implementation takes given steps by itself. A Raft that cannot be
-stepped is checked by `model_check.recorded`. All use the same properties and rules of `spec`.
+stepped runs in `model_check.world`. All use the same properties and rules of `spec`.
 
 **A server is a table.** The servers of a cluster interact only through messages. So what a server
 does on an event depends on nothing but its own state, and its whole behaviour is a table of local
@@ -30,9 +30,9 @@ a shortest run to that step first, then all others.
 bounds follows the mutants' runs in which breaking the same rule violates a property.
 
 **Without exhaustive exploration**, `play` takes the mutants' runs and random runs on the
-implementation, and `servers` lets the searches of `model_check.runs` run on it. Both check every
-step. So does `model_check.stateful`, in which hypothesis chooses the runs. With `simulation`, the
-adapter takes runs by itself, and only the surprising runs are replayed and checked.
+implementation, and `servers` lets the searches of `model_check.simulator` run on it. Both check
+every step. So does `model_check.stateful`, in which hypothesis chooses the runs. With `simulation`,
+the adapter takes runs by itself, and only the surprising runs are replayed and checked.
 
 Read `setup`, then the packages `protocol`, `confirming`, `exploring` and `play`, whose docstrings
 give the order of their modules. `coverage` decides whether finding nothing means anything, and

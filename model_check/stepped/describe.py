@@ -71,8 +71,8 @@ from raft_ref import (
 from raft_ref.disk import AsyncDisk, ServerEvent, WriteCompleted
 from raft_ref.event_kinds import kind_of
 from raft_ref.events import ExtensionEvent
-from raft_ref.files.text import abridged, shortened
 from raft_ref.schema import fields_of
+from raft_ref.support.text import abridged, shortened
 from raft_ref.types import Members
 from spec.describe import base_text, members_text
 from spec.observation.answers import ClientAnswer

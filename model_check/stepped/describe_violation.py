@@ -9,7 +9,7 @@ from __future__ import annotations
 from model_check.findings.consequence import CONSEQUENCES, SURVIVED, THROWS
 from model_check.findings.promises import is_promise, violated_name
 from model_check.kernel.monitor import TOTALITY, Violation
-from model_check.runs.failures import has_hung
+from model_check.simulator.failures import has_hung
 from model_check.stepped.confirming.failures import failure_label
 
 

@@ -24,8 +24,8 @@ from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.feature_bounds import DECLARED_BOUNDS, settings_for
 from model_check.raft.vacuity import unexercised
-from model_check.runs.against.comparison import BaseComparison
-from model_check.runs.configurations import voters_at_start
+from model_check.simulator.against.comparison import BaseComparison
+from model_check.simulator.configurations import voters_at_start
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.declarations import WIDE_LIMITS
 from model_check.stepped.protocol.observed import AdapterReplay, ObservedState

@@ -25,8 +25,8 @@ from typing import Any, NoReturn, TypeVar
 
 from raft_ref.adapter import Unsupported
 from raft_ref.aio.files import using
-from raft_ref.files import packages
-from raft_ref.files.refusals import refusal_line
+from raft_ref.support import packages
+from raft_ref.support.refusals import refusal_line
 
 _Result = TypeVar("_Result")
 _STANDARD_LIBRARY = os.path.dirname(os.__file__) + os.sep

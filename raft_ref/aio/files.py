@@ -23,8 +23,8 @@ from typing import Any, ClassVar
 from weakref import WeakSet
 
 from raft_ref.aio.unsynced import UnsyncedFiles
-from raft_ref.files.landlock import SHARED_MEMORY
-from raft_ref.files.scratch import claim_directory
+from raft_ref.support.landlock import SHARED_MEMORY
+from raft_ref.support.scratch import claim_directory
 
 WRITING = os.O_WRONLY | os.O_RDWR | os.O_CREAT | os.O_TRUNC
 """The flags with which opening a file may change it."""

@@ -21,7 +21,13 @@ from raft_ref.aio.errors import refuse
 from raft_ref.aio.message_kinds import APPEND, PRE_VOTE, VOTE
 from raft_ref.aio.states import StateReader
 from raft_ref.aio.values import SCALARS, fields_of, first, normalized
-from raft_ref.field_names import INDEX_WORDS, SNAPSHOT_POSITION, WORST_RANK, spellings, usual_role
+from raft_ref.support.field_names import (
+    INDEX_WORDS,
+    SNAPSHOT_POSITION,
+    WORST_RANK,
+    spellings,
+    usual_role,
+)
 
 _TYPE_FIELDS = frozenset(
     spellings("|msg|message|rpc", "|type|kind|method|name|action|op|cmd|class")

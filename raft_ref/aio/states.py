@@ -33,7 +33,7 @@ from raft_ref.aio.values import (
     plain_content,
     text_of,
 )
-from raft_ref.field_names import ENTRY_COMMAND, ENTRY_INDEX, ENTRY_TERM
+from raft_ref.support.field_names import ENTRY_COMMAND, ENTRY_INDEX, ENTRY_TERM
 
 _OWN_KEY = re.compile(r"(?<![a-zA-Z0-9])k([1-9]\d*)(?![a-zA-Z0-9])")
 _ADDRESS = re.compile(r"(?:\w+:/+)?(.*):(\d+)(?:/.*)?")

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import NoReturn
 
 from raft_ref.cluster.io.logs import report_fatal_problem
-from raft_ref.entry.systems import UnsupportedSystem, require
+from raft_ref.support.systems import UnsupportedSystem, require
 
 
 class _Parser(ArgumentParser):
@@ -31,7 +31,7 @@ def main() -> NoReturn:
     except UnsupportedSystem as error:
         _exit(str(error))
     except ModuleNotFoundError as error:
-        from raft_ref.entry.installation import how_to_add
+        from raft_ref.support.installation import how_to_add
 
         _exit(f"{error.name} is missing: {how_to_add('cluster')}")
     path, options = _arguments()

@@ -44,7 +44,8 @@ def imported(name: str, path: Path) -> Any:
 
 def _namespace(name: str, folder: Path) -> ModuleSpec:
     """Return the spec of a package without ``__init__.py``, which may have further folders."""
-    found, spec = find_spec(name), ModuleSpec(name, None, is_package=True)
+    found = find_spec(name)
+    spec = ModuleSpec(name, None, is_package=True)
     others = found.submodule_search_locations if found and not found.origin else None
     spec.submodule_search_locations = [str(folder), *(others or ())]
     return spec

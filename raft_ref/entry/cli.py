@@ -11,9 +11,9 @@ from pkgutil import resolve_name
 from typing import NoReturn
 
 from raft_ref.entry import STARTED, find_ours_first
-from raft_ref.entry.github import annotate_failure
-from raft_ref.entry.systems import ELSEWHERE, is_posix
-from raft_ref.files.text import without_credentials
+from raft_ref.support.github import annotate_failure
+from raft_ref.support.systems import ELSEWHERE, is_posix
+from raft_ref.support.text import without_credentials
 
 EXIT_USAGE = 2
 EXIT_UNKNOWN = 4

@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from raft_ref.entry import HOME, OURS
 from raft_ref.entry.stand_ins import Placeholder
-from raft_ref.files.packages import is_installed
+from raft_ref.support.packages import is_installed
 
 _LIBRARIES = (
     os.path.dirname(os.__file__) + os.sep,

@@ -21,8 +21,8 @@ from raft_ref.entry import FINDINGS_DIRECTORY
 from raft_ref.entry.checker import Session, message_of, run_command
 from raft_ref.entry.cli import EXIT_INTERNAL, EXIT_USAGE
 from raft_ref.entry.findings import findings_directory
-from raft_ref.entry.github import annotation
-from raft_ref.entry.systems import UnsupportedSystem, require
+from raft_ref.support.github import annotation
+from raft_ref.support.systems import UnsupportedSystem, require
 
 DEFAULTS = ("seed", "profile", "baseline")
 """The options of ``raft-ref conform`` that also apply to each call of `assert_conforms`."""

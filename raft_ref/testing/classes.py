@@ -16,7 +16,7 @@ from pathlib import Path
 from raft_ref.adapter import AdapterServer
 from raft_ref.entry import CLASS_ADAPTER, FIRST_ENVIRONMENT
 from raft_ref.entry.definitions import Definitions, definitions, is_library
-from raft_ref.files.refusals import refusal_in
+from raft_ref.support.refusals import refusal_in
 
 __tracebackhide__ = True  # for pytest
 
@@ -87,7 +87,8 @@ def _place_of(server: type) -> tuple[str, str]:
         nested = reduce(lambda outer, part: getattr(outer, part, None), inner, names.get(first))
         aliases = (name for name, value in names.items() if value is server)
         if name := server.__qualname__ if nested is server else next(aliases, ""):
-            path, home = Path(str(file)).absolute(), names["__name__"]
+            path = Path(str(file)).absolute()
+            home = names["__name__"]
             if home == "__main__":
                 home = getattr(names["__spec__"], "name", path.stem)
             return str(path), f"{home}:{name}"
@@ -119,7 +120,8 @@ def _refuse_patches(server: type, command: Sequence[str], fresh: Definitions) ->
     """Raise if the test has replaced a definition, which changes this process only. A pass would
     be about other code."""
     here = definitions(server)
-    values, expected = here.code | here.constants, fresh.code | fresh.constants
+    values = here.code | here.constants
+    expected = fresh.code | fresh.constants
     if not (names := [name for name in expected if values.get(name) not in (None, expected[name])]):
         return
     # A value may come from chance, or from an environment variable that the test has set.

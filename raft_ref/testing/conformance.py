@@ -13,7 +13,7 @@ from raft_ref.entry import FINDINGS_DIRECTORY, WITH_KEYWORDS
 from raft_ref.entry.checker import Session, message_of, run_command
 from raft_ref.entry.cli import EXIT_UNKNOWN, EXIT_USAGE
 from raft_ref.entry.findings import findings_directory
-from raft_ref.entry.systems import require
+from raft_ref.support.systems import require
 from raft_ref.testing.classes import class_command, is_adapter_process
 
 __tracebackhide__ = True  # for pytest: a failure is about the Raft, not about this code

@@ -22,8 +22,8 @@ from pathlib import Path
 from typing import Any
 
 from raft_ref.features import MEMBERSHIP
-from raft_ref.files.documents import read_text, read_toml
-from raft_ref.files.errors import InputError
+from raft_ref.support.documents import read_text, read_toml
+from raft_ref.support.errors import InputError
 from spec.monitor.conditions import StepCondition
 from spec.monitor.deviations import Deviation, deviations_in
 from spec.observation.observed_step import ObservedStep

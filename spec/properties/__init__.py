@@ -8,7 +8,7 @@ To add a property:
 
 1. Add a class to `_EXPLORED`, with the milestones that a violation needs.
 2. Prove it in ``spec/proof/obligations.py``, or exempt it in ``tests/proof/test_proof.py``.
-3. If traces can show it, add it to ``model_check/recorded/traces/cluster_properties.py``.
+3. If traces can show it, add it to ``model_check/trace/cluster_properties.py``.
 """
 
 from __future__ import annotations

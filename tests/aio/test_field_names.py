@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from raft_ref.field_names import ROLES, USUAL_NAMES
+from raft_ref.support.field_names import ROLES, USUAL_NAMES
 
 KINDS = {
     "vote": ["last_log_index", "last_log_term"],

@@ -6,7 +6,7 @@ from contextlib import closing
 import pytest
 
 from model_check import Bounds, Setup
-from model_check.runs.guided import search
+from model_check.simulator.guided import search
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.setup import AdapterSetup

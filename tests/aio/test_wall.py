@@ -12,7 +12,7 @@ import pytest
 
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.process import AdapterFailed
-from raft_ref.files import landlock
+from raft_ref.support import landlock
 from tests.aio.driver import PEER, ROOT, AdapterError, driving
 
 pytestmark = pytest.mark.expensive
@@ -23,10 +23,10 @@ import atexit, ctypes, ctypes.util, io, logging, multiprocessing, os, pathlib, p
 import shelve, shutil, socket, sqlite3, subprocess, sys, tempfile, time, weakref
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
-import raft_ref.aio, raft_ref.files.landlock
+import raft_ref.aio, raft_ref.support.landlock
 from adapter import *
 if not {has_landlock}:
-    raft_ref.files.landlock.version = lambda: 0
+    raft_ref.support.landlock.version = lambda: 0
 F, OWN = "user/file", ("127.0.0.1", {port})
 def put(path=F):
     pathlib.Path(path).write_text("the Raft's")

@@ -12,9 +12,9 @@ from pathlib import Path
 import pytest
 
 from model_check.adapters.skeletons import SKELETONS, skeleton_files
+from model_check.building.projects.file import find_project
+from model_check.building.projects.scaffold.workflow import CORE_TEST, WORKFLOW, install_source
 from model_check.cli.main import run
-from model_check.targets.projects.file import find_project
-from model_check.targets.projects.scaffold.workflow import CORE_TEST, WORKFLOW, install_source
 from tests.integration.packaging.shell import attempt, succeed
 from tests.support.projects import commit, fake_raft_ref, write
 

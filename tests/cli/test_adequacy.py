@@ -12,8 +12,8 @@ from model_check.cli.main import run
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.vacuity import exploration_adequacy, search_adequacy
-from model_check.recorded.threaded.harness import Harness
-from model_check.recorded.threaded.search import ThreadedResult
+from model_check.world.harness import Harness
+from model_check.world.search import ThreadedResult
 from spec.properties import ALL_PROPERTIES
 from tests.cli.test_linearizable_files import columns, maps, objects
 from tests.support.campaigns import TOY

@@ -19,7 +19,7 @@ from model_check.liveness.table import LivenessTable, core_column
 from model_check.raft.monitored import core_steps
 from model_check.raft.mutants.catalogue import ALL_MUTANTS
 from model_check.raft.runs.replays import run_of_mutant
-from model_check.runs.consequences.dependence import BlamedBreaches, blamed_breaches
+from model_check.simulator.consequences.dependence import BlamedBreaches, blamed_breaches
 from raft_ref import ElectionTimeout
 from spec.monitor.profiles import PROFILES, profile_named
 from tests.support.answers import flat

@@ -16,17 +16,17 @@ from msgspec import structs
 from model_check.cli import maelstrom, status_line
 from model_check.cli.main import run
 from model_check.cli.progress import ShownProgress
-from model_check.kernel.deadline import COMPILING
-from model_check.kernel.stop_reason import StopReason
+from model_check.maelstrom.runs import check_nodes
 from model_check.plan.plan import SEARCHES
 from model_check.plan.search import RandomRuns
 from model_check.plan.verdict import PlanResult
 from model_check.raft.bounds import Bounds
 from model_check.raft.runs.stored import recorded_runs
-from model_check.recorded.maelstrom.runs import check_nodes
-from model_check.recorded.wire.answer import wire_findings
-from model_check.recorded.wire.files import read_and_check_wire
 from model_check.stepped.protocol.cluster import Adapter
+from model_check.support.deadline import COMPILING
+from model_check.support.stop_reason import StopReason
+from model_check.wire.answer import wire_findings
+from model_check.wire.files import read_and_check_wire
 from spec import formats
 from tests.plan.test_baseline import KNOWN
 from tests.plan.test_plan import only
@@ -293,7 +293,7 @@ def test_an_unwritable_cache_keeps_the_verdict(answer, tmp_path):
 
 @pytest.mark.parametrize(("limit", "kept"), [("KEPT_RESULTS", 2), ("KEPT_BYTES", 1)])
 def test_old_answers_are_removed(answer, monkeypatch, tmp_path, limit, kept):
-    monkeypatch.setattr(f"model_check.kernel.user_cache.{limit}", 2)
+    monkeypatch.setattr(f"model_check.support.user_cache.{limit}", 2)
     texts = [answer(1, "linearizable", STALE) for _ in range(4)]
     assert len([*tmp_path.glob(".cache/raft-ref/runs/*")]) == kept
     assert details_in(texts[-1])

@@ -14,11 +14,11 @@ from model_check.bench.installations import TimedProcess
 from model_check.bench.real_bugs import corpus, measure
 from model_check.bench.real_bugs.corpus import LineEdit, apply_edits, bugs_of, select_bugs
 from model_check.bench.real_bugs.project import OwnAdapter
+from model_check.building import catalogue
+from model_check.building.build import adapter_variants
+from model_check.building.catalogue import libraries
+from model_check.building.errors import TargetError
 from model_check.cli.main import run
-from model_check.targets import catalogue
-from model_check.targets.build import adapter_variants
-from model_check.targets.catalogue import libraries
-from model_check.targets.errors import TargetError
 
 GRAVE, MINOR, THREADED = "06c21e9", "3189a66", "0f31a01"
 RELEASE = {"raft.go": b"func edited() {\n" + b"line\n" * 2000 + b"}\n"}

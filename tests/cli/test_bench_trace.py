@@ -10,8 +10,8 @@ from model_check.bench import traces
 from model_check.bench.installations import TimedProcess
 from model_check.bench.recordings import WORKLOADS, record
 from model_check.cli.main import run
-from model_check.recorded.traces.files import read_trace
-from model_check.recorded.traces.judge import judge_trace
+from model_check.trace.files import read_trace
+from model_check.trace.judge import judge_trace
 from raft_ref import Restart
 from spec import formats
 

@@ -15,7 +15,7 @@ from model_check.cli.trace import PROFILE_OF
 from model_check.kernel.option import Option, options_of
 from model_check.raft.bounds import OF_THE_CORE, Bounds
 from model_check.raft.check import Means, Setup
-from model_check.recorded.traces.files import TraceFormat
+from model_check.trace.files import TraceFormat
 
 DECLARED: dict[str, tuple[Option, object]] = {
     each.name: (options_of(settings)[each.name], each.default)

@@ -15,7 +15,6 @@ import pytest
 from model_check.cli.main import main, run
 from model_check.conform.answer.stepped.play import play_summary
 from model_check.explain.exploration import warnings
-from model_check.kernel.deadline import Deadline, OutOfTime, enforced, interrupts_deferred
 from model_check.kernel.engine import compiling, explorer, prepared
 from model_check.kernel.engine.compiled import FUNCTIONS, compiled
 from model_check.kernel.engine.symmetry import RenamingGroup
@@ -26,6 +25,7 @@ from model_check.stepped.play.campaign import Campaign, run_campaign
 from model_check.stepped.play.selection import RunSelection, ScheduleKind
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.setup import AdapterSetup
+from model_check.support.deadline import Deadline, OutOfTime, enforced, interrupts_deferred
 from spec.property_forms import Renaming
 from tests.support import in_process
 from tests.support.deadlines import interrupted_when, out_of_time_when
@@ -65,7 +65,7 @@ def test_what_was_interrupted_once_does_not_go_on() -> None:
 
 
 def test_what_does_not_look_at_the_clock_is_interrupted(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("model_check.kernel.deadline.GRACE", 0.001)
+    monkeypatch.setattr("model_check.support.deadline.GRACE", 0.001)
     deadline = Deadline(1e-9)
     deadline._phases.append("sleeping")
     with pytest.raises(OutOfTime, match="while sleeping"), enforced(deadline):
@@ -75,7 +75,7 @@ def test_what_does_not_look_at_the_clock_is_interrupted(monkeypatch: pytest.Monk
 
 
 def test_what_must_be_finished_is_not_interrupted(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("model_check.kernel.deadline.GRACE", 0.001)
+    monkeypatch.setattr("model_check.support.deadline.GRACE", 0.001)
     deadline, rang = Deadline(1e-9), []
     monkeypatch.setattr(deadline, "check", lambda: rang.append(list(deadline._extra)))
     with deadline.finishing(), enforced(deadline):
@@ -96,8 +96,8 @@ def test_what_is_finished_may_have_an_end_too(monkeypatch: pytest.MonkeyPatch) -
             deadline.check()
         with deadline.finishing():
             deadline.check()
-    monkeypatch.setattr("model_check.kernel.deadline.GRACE", 0.001)
-    monkeypatch.setattr("model_check.kernel.deadline.RECHECK", 0.001)
+    monkeypatch.setattr("model_check.support.deadline.GRACE", 0.001)
+    monkeypatch.setattr("model_check.support.deadline.RECHECK", 0.001)
     short = Deadline(1e-9)
     with pytest.raises(OutOfTime), short.finishing(0.01), enforced(short):
         time.sleep(600)
@@ -391,8 +391,8 @@ def test_a_signal_that_is_lost_in_a_destructor_is_repeated_without_a_traceback(m
 
     printed = []
     monkeypatch.setattr("sys.unraisablehook", lambda lost: printed.append(lost.exc_type))
-    monkeypatch.setattr("model_check.kernel.deadline.REPEAT", 0.5)
-    monkeypatch.setattr("model_check.kernel.deadline.GRACE", 600)
+    monkeypatch.setattr("model_check.support.deadline.REPEAT", 0.5)
+    monkeypatch.setattr("model_check.support.deadline.GRACE", 600)
     with pytest.raises(OutOfTime), enforced(Deadline(1e-9)):
         work()
     assert printed == [ValueError]

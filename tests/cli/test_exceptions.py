@@ -14,10 +14,10 @@ import pytest
 import model_check
 import raft_ref
 import spec
-from model_check.recorded.traces.steps import Place
-from model_check.runs.healing.goals import NO_LEADER
+from model_check.simulator.healing.goals import NO_LEADER
 from model_check.stepped.confirming.determinism import RunInputs
 from model_check.stepped.protocol.cluster import Adapter
+from model_check.trace.steps import Place
 
 SAMPLES: dict[str, object] = {
     "str": "a reason",

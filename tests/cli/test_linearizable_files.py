@@ -14,13 +14,13 @@ from jsonschema import Draft202012Validator
 
 from model_check.cli import linearizable
 from model_check.cli.main import run
+from model_check.histories.answer import linearizable_answer
 from model_check.inputs import sources
 from model_check.linearizability.files import find_runs, read_history
 from model_check.linearizability.jepsen.edn import first_form
 from model_check.linearizability.jepsen.edn_values import as_text
 from model_check.linearizability.judging import judge_history
-from model_check.recorded.histories.answer import linearizable_answer
-from raft_ref.files.errors import InputError
+from raft_ref.support.errors import InputError
 from spec import formats
 from tests.support.answers import verbose_text
 from tests.support.untested import UNTESTED_HISTORY

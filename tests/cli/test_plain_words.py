@@ -11,7 +11,7 @@ from model_check.explain.allowed import allowed_by_rule
 from model_check.explain.causes import ExplainedRun
 from model_check.kernel.monitor import TOTALITY, Violation
 from model_check.output.expected_results import expected_results_answer
-from model_check.runs.consequences.dependence import BlamedBreaches
+from model_check.simulator.consequences.dependence import BlamedBreaches
 from model_check.stepped.describe import describe_message
 from raft_ref import Members, Receive, Send
 from raft_ref.messages import ReadIndex, ReadIndexReply

@@ -149,7 +149,7 @@ def test_saved_runs_have_the_numbers_of_their_causes(answer, tmp_path):
 @pytest.mark.expensive
 def test_the_milestones_in_a_findings_run_count_as_reached(answer, monkeypatch):
     monkeypatch.setattr(
-        "model_check.runs.guided.search.GuidedSearch._note_milestones", lambda *_: None
+        "model_check.simulator.guided.search.GuidedSearch._note_milestones", lambda *_: None
     )
     assert (
         " reached election" in flat(details_in(answer(1, TWO_VOTES, *TOY))).split("not reached")[0]

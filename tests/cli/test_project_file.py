@@ -4,10 +4,10 @@ from pathlib import Path
 
 import pytest
 
+from model_check.building.build import adapter_variants
+from model_check.building.catalogue import choose, libraries
+from model_check.building.known_bugs import known_bugs_of
 from model_check.cli.conform import conform_command
-from model_check.targets.build import adapter_variants
-from model_check.targets.catalogue import choose, libraries
-from model_check.targets.known_bugs import known_bugs_of
 from spec.monitor.profiles import BUILT_IN, lock_of
 from tests.support import projects
 from tests.support.projects import (

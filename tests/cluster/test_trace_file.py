@@ -13,7 +13,7 @@ import pytest
 
 from model_check.cluster.checks import conforms
 from model_check.cluster.simulated import as_trace
-from model_check.recorded.traces.files import read_trace
+from model_check.trace.files import read_trace
 from raft_ref import Config, PersistentState
 from raft_ref.cluster.io.trace_file import TraceFile
 from raft_ref.cluster.server.coalescing import ServerStep

@@ -5,6 +5,8 @@ from dataclasses import replace
 
 import pytest
 
+from model_check.building.session import BuildSession
+from model_check.building.target import CommandTarget
 from model_check.conform.answer import answer_of
 from model_check.conform.check import check
 from model_check.conform.observer import CheckObserver
@@ -13,8 +15,6 @@ from model_check.conform.report import report_of
 from model_check.plan.checking import PlanSettings
 from model_check.raft.runs.stored import recorded_runs
 from model_check.stepped.protocol.cluster import Adapter
-from model_check.targets.session import BuildSession
-from model_check.targets.target import CommandTarget
 from raft_ref.entry import CLASS_ADAPTER
 from tests.support import in_process
 from tests.support.partial_plans import use_only

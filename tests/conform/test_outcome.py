@@ -5,6 +5,8 @@ from dataclasses import replace
 
 import pytest
 
+from model_check.building.errors import TargetError
+from model_check.building.target import CommandTarget
 from model_check.conform.answer.excused import with_baseline
 from model_check.conform.locations import with_locations
 from model_check.conform.outcome import BaselineUse, BaseResult, CheckOutcome
@@ -12,11 +14,9 @@ from model_check.findings.consequence import Consequence
 from model_check.findings.grouping import ViolationGroup, numbered
 from model_check.findings.location import CauseLocation
 from model_check.findings.signature import Signature
-from model_check.kernel.deadline import OutOfTime
 from model_check.output.answer import Answer
 from model_check.stepped.protocol.process import AdapterFailed
-from model_check.targets.errors import TargetError
-from model_check.targets.target import CommandTarget
+from model_check.support.deadline import OutOfTime
 
 TARGET = CommandTarget.of(("adapter",))
 VOTE, COMMIT = Signature("VOTE-ONCE"), Signature("COMMIT-QUORUM")

@@ -9,13 +9,13 @@ from types import SimpleNamespace
 import pytest
 
 from model_check.cli import status_line
-from model_check.kernel.deadline import Deadline, OutOfTime
 from model_check.plan import worse
 from model_check.plan.consequences import _ConsequenceAnalysis
 from model_check.plan.results import SearchFinding
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.speed import AdapterSpeed
 from model_check.stepped.self_test.checks import CUT_SHORT, self_test
+from model_check.support.deadline import Deadline, OutOfTime
 from tests.support import in_process, projects
 from tests.support.partial_plans import use_only
 from tests.support.paths import PEERS
@@ -32,7 +32,7 @@ def test_a_finding_is_located_before_its_consequences_are_sought(raft_ref, monke
 
     use_only(monkeypatch, lambda plan: [search for search in plan if search.name == "known-runs"])
     monkeypatch.setattr("model_check.stepped.self_test.checks.RANDOM_RUNS", 0)
-    monkeypatch.setattr("model_check.targets.locating.recording.PASSING_STEPS", 100)
+    monkeypatch.setattr("model_check.locating.recording.PASSING_STEPS", 100)
     monkeypatch.setattr(_ConsequenceAnalysis, "search_all", interrupted)
     projects.write({"adapter.py": projects.VOTES_TWICE})
     flags = "--depth=quick", "--stop-at-first", "--workers=1", "--budget=1h"
@@ -113,7 +113,7 @@ def test_a_kill_leaves_the_run_of_a_finding(name, phase, raft_ref, monkeypatch, 
     with pytest.raises(SystemExit):
         raft_ref("conform", *flags, "--", sys.executable, "adapter.py")
     command = re.search("saved for now: raft-ref (.*)", capsys.readouterr().err)[1]
-    monkeypatch.setattr("model_check.targets.locating.recording.PASSING_STEPS", 100)
+    monkeypatch.setattr("model_check.locating.recording.PASSING_STEPS", 100)
     assert raft_ref(*shlex.split(command))[0] == 1
 
 

@@ -11,7 +11,7 @@ from typing import get_args
 
 import click
 
-from model_check.kernel.machine import cores
+from model_check.support.machine import cores
 from tests.detection import record
 from tests.detection.harm import HarmSearch, Suspect, replay_known_runs
 from tests.detection.mutants import CoreMutant, Half, core_mutants

@@ -20,7 +20,6 @@ import click
 import msgspec
 
 from model_check.findings.consequence import DATA_DAMAGE, SAFETY_VIOLATIONS
-from model_check.kernel.deadline import Deadline
 from model_check.plan.adapter.subject import adapter_subject
 from model_check.plan.consequences import with_consequences
 from model_check.plan.detection import HARMFUL_MUTANTS
@@ -37,6 +36,7 @@ from model_check.stepped.protocol.cluster import Adapter, Cluster
 from model_check.stepped.protocol.process import STEP_TIMEOUT, AdapterFailed, AdapterProcess
 from model_check.stepped.protocol.requests import decode_reply, encode_request
 from model_check.stepped.setup import AdapterSetup
+from model_check.support.deadline import Deadline
 
 RECORD = Path(__file__).with_name("consequences.ndjson")
 

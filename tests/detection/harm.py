@@ -30,14 +30,14 @@ from model_check.raft.mutants import MUTANTS
 from model_check.raft.mutants.mutant import Mutant, Substitution
 from model_check.raft.own_core import mutant_named
 from model_check.raft.runs.stored import recorded_runs
-from model_check.runs.choosers.environment import Environment
-from model_check.runs.choosers.rates import draw_rates
-from model_check.runs.choosers.requests import KINDS, random_event
-from model_check.runs.core import CoreServers, Swarm
-from model_check.runs.rarity import Rarity
-from model_check.runs.run import Run, RunMove
-from model_check.runs.servers import Stepped
-from model_check.runs.situation_observer import SituationObserver, state_class_at
+from model_check.simulator.choosers.environment import Environment
+from model_check.simulator.choosers.rates import draw_rates
+from model_check.simulator.choosers.requests import KINDS, random_event
+from model_check.simulator.core import CoreServers, Swarm
+from model_check.simulator.rarity import Rarity
+from model_check.simulator.run import Run, RunMove
+from model_check.simulator.servers import Stepped
+from model_check.simulator.situation_observer import SituationObserver, state_class_at
 from raft_ref import Message
 from raft_ref.disk import WriteCompleted
 from spec.observation.events import ObservedEvent

@@ -16,13 +16,13 @@ from typing import NamedTuple
 import click
 
 from model_check.findings.stall import PROGRESS
-from model_check.kernel.deadline import Deadline
-from model_check.kernel.machine import cores
 from model_check.plan.core import CoreSubject
 from model_check.plan.features import ALL_FEATURES
 from model_check.plan.plan import SEARCHES
 from model_check.raft.bounds import ASYNC_DISK
 from model_check.raft.mutants import MUTANTS
+from model_check.support.deadline import Deadline
+from model_check.support.machine import cores
 from raft_ref.features import MEMBERSHIP, supported
 from spec.monitor.profiles import VARIANT_FEATURES
 

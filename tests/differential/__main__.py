@@ -11,7 +11,7 @@ import click
 
 from model_check.bench.tlc import TlcMissing
 from model_check.cli.exit_codes import EXIT_INCONCLUSIVE, EXIT_USAGE
-from model_check.kernel.deadline import Deadline
+from model_check.support.deadline import Deadline
 from tests.differential import explorers, guards, tlc, traces
 from tests.differential.harness import Comparison, Findings, Rounds, Tally, until
 from tests.differential.workers import in_parallel

@@ -19,7 +19,7 @@ from hypothesis import strategies as st
 from hypothesis.internal.conjecture import providers
 from hypothesis.internal.constants_ast import Constants
 
-from model_check.kernel.deadline import Deadline, enforced
+from model_check.support.deadline import Deadline, enforced
 
 Case = TypeVar("Case")
 

@@ -14,7 +14,7 @@ from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.runs.stored import recorded_runs
-from model_check.recorded.traces.delivery import Delivery
+from model_check.trace.delivery import Delivery
 from spec.monitor.deviations import Deviation
 from spec.monitor.profiles import Profile
 from spec.proof.guards import GUARDS

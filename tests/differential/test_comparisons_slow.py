@@ -10,7 +10,7 @@ import pytest
 from model_check.bench import tlc as tlc_study
 from model_check.kernel.actions import Deliver, Occur
 from model_check.raft.check import Setup
-from model_check.recorded.traces.delivery import Delivery
+from model_check.trace.delivery import Delivery
 from raft_ref import Log
 from tests.differential import explorers, guards, tlc, traces
 from tests.differential.harness import Case, Comparison, Rounds

@@ -6,10 +6,10 @@ from collections import Counter
 from dataclasses import replace
 
 from model_check.bench.tlc import configuration, require_tlc, run_tlc
-from model_check.kernel.deadline import Deadline
 from model_check.kernel.engine import prepared
 from model_check.kernel.explore import Budget
 from model_check.raft.check import Means, Setup, check
+from model_check.support.deadline import Deadline
 from tests.differential.harness import Comparison, assert_equal
 from tests.differential.setups import cores, on_any_network, small_bounds, without_defaults
 

@@ -16,11 +16,11 @@ from model_check.raft.mutants.catalogue import ALL_MUTANTS
 from model_check.raft.mutants.node import MutantNode
 from model_check.raft.runs.stored import recorded_runs
 from model_check.raft.system import RaftAction, RaftNode
-from model_check.recorded.traces.verdict import TraceVerdict
 from model_check.stepped.confirming.finding import monitored_steps
 from model_check.stepped.play.player import Played, Player
 from model_check.stepped.protocol.observed import AdapterReplay
 from model_check.stepped.setup import AdapterSetup
+from model_check.trace.verdict import TraceVerdict
 from spec.monitor.profiles import PAPER
 from spec.observation.extensions.disk import Acknowledged
 from tests.differential.harness import Comparison, assert_equal

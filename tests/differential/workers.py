@@ -11,7 +11,7 @@ from multiprocessing.connection import Connection, wait
 from multiprocessing.process import BaseProcess
 from typing import Any
 
-from model_check.kernel.deadline import Deadline
+from model_check.support.deadline import Deadline
 from tests.differential.harness import Comparison, Findings, Rounds, until
 
 

@@ -1,1 +1,1 @@
-"""Tests of `model_check.web.explorer`."""
+"""Tests of `model_check.explorer`."""

@@ -6,7 +6,7 @@ import pytest
 
 from model_check.cli import explore
 from model_check.cli.main import run
-from model_check.web.explorer.answers import ExplorerPages
+from model_check.explorer.answers import ExplorerPages
 
 
 @pytest.fixture

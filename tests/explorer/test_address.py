@@ -8,8 +8,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from model_check.raft.mutants import MUTANTS
-from model_check.web.explorer.address import (
+from model_check.explorer.address import (
     MOST_MOVES,
     VIEWS,
     ClusterAddress,
@@ -17,14 +16,8 @@ from model_check.web.explorer.address import (
     branch_tree,
     parse_address,
 )
-from model_check.web.explorer.moves import (
-    EVENTS,
-    FATES,
-    AddressError,
-    Move,
-    parse_moves,
-    write_moves,
-)
+from model_check.explorer.moves import EVENTS, FATES, AddressError, Move, parse_moves, write_moves
+from model_check.raft.mutants import MUTANTS
 from tests.support.sizes import sized
 
 NUMBERS = st.integers(1, 9)

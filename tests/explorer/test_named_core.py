@@ -9,6 +9,8 @@ from pathlib import Path
 import pytest
 
 from model_check.cli.main import run
+from model_check.explorer.answers import ExplorerPages
+from model_check.explorer.subjects import core_subject
 from model_check.raft import own_core
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
@@ -18,8 +20,6 @@ from model_check.raft.runs.replays import run_of_mutant
 from model_check.stepped.protocol.core import configured
 from model_check.stepped.schedules.parser import parse_text_schedule
 from model_check.stepped.schedules.writer import core_schedule_text
-from model_check.web.explorer.answers import ExplorerPages
-from model_check.web.explorer.subjects import core_subject
 from raft_ref import commit, election
 from tests.stepped.small import small_oracle
 from tests.support.explorer import PAGES, copied, passes

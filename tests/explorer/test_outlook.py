@@ -9,12 +9,12 @@ from itertools import permutations
 
 import pytest
 
-from model_check.web.explorer.address import RunAddress, parse_address
-from model_check.web.explorer.moves import Move
-from model_check.web.explorer.outlook import Outlook, outlook
-from model_check.web.explorer.run import LivePosition, after
-from model_check.web.explorer.scenarios import SCENARIOS
-from model_check.web.explorer.stories import Story
+from model_check.explorer.address import RunAddress, parse_address
+from model_check.explorer.moves import Move
+from model_check.explorer.outlook import Outlook, outlook
+from model_check.explorer.run import LivePosition, after
+from model_check.explorer.scenarios import SCENARIOS
+from model_check.explorer.stories import Story
 from raft_ref import (
     ClientRequest,
     ElectionTimeout,

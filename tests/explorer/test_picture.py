@@ -6,11 +6,11 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from model_check.web.explorer.address import VIEWS, parse_address
-from model_check.web.explorer.inbox import inbox_of
-from model_check.web.pages.logs import COLUMNS, log_table
-from model_check.web.pages.states import state_view
-from model_check.web.pages.timeline import TimelineDrawing
+from model_check.explorer.address import VIEWS, parse_address
+from model_check.explorer.inbox import inbox_of
+from model_check.pages.logs import COLUMNS, log_table
+from model_check.pages.states import state_view
+from model_check.pages.timeline import TimelineDrawing
 from raft_ref import Entry, Log, NodeState, PersistentState
 from tests.support.explorer import PAGES, position_of
 

@@ -6,8 +6,8 @@ from collections.abc import Iterator
 
 import pytest
 
-from model_check.web.explorer.choices import Choice, arrival_of, events_at
-from model_check.web.explorer.moves import write_moves
+from model_check.explorer.choices import Choice, arrival_of, events_at
+from model_check.explorer.moves import write_moves
 from raft_ref import ChangeRequest
 from tests.support.explorer import PAGES, position_of
 

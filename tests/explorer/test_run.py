@@ -8,21 +8,21 @@ from dataclasses import replace
 
 import pytest
 
+from model_check.building.catalogue import libraries
+from model_check.explorer import search
+from model_check.explorer.address import parse_address
+from model_check.explorer.choices import messages_for
+from model_check.explorer.empty_runs import why_empty
+from model_check.explorer.moves import write_moves
+from model_check.explorer.page import RunPage
+from model_check.explorer.recordings import finding_files
+from model_check.explorer.scenarios import SCENARIOS
+from model_check.explorer.search import nearest
 from model_check.liveness.mutants import LIVENESS_BUGS
 from model_check.liveness.step_bugs import STEP_BUGS
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.mutants.catalogue import ALL_MUTANTS
 from model_check.raft.runs.stored import kept_actions
-from model_check.targets.catalogue import libraries
-from model_check.web.explorer import search
-from model_check.web.explorer.address import parse_address
-from model_check.web.explorer.choices import messages_for
-from model_check.web.explorer.empty_runs import why_empty
-from model_check.web.explorer.moves import write_moves
-from model_check.web.explorer.page import RunPage
-from model_check.web.explorer.recordings import finding_files
-from model_check.web.explorer.scenarios import SCENARIOS
-from model_check.web.explorer.search import nearest
 from raft_ref import Leader
 from spec.rules import FEATURE_RULES, RULES_BY_ID
 from tests.core.test_paper_figures import FOLLOWERS, LEADER

@@ -12,8 +12,8 @@ from statistics import NormalDist
 
 import click
 
-from model_check.targets.catalogue import libraries
-from model_check.targets.known_bugs import known_bugs_of
+from model_check.building.catalogue import libraries
+from model_check.building.known_bugs import known_bugs_of
 from tests.figures import record
 from tests.support.markdown import README
 from tests.support.paths import ROOT

@@ -19,7 +19,7 @@ from model_check.bench.installations import THIS, BenchFailed, timed
 from model_check.bench.libraries import timed_check
 from model_check.bench.real_bugs.corpus import RealBug, select_bugs
 from model_check.bench.report import BenchReport, BugsBenchReport
-from model_check.targets.catalogue import libraries
+from model_check.building.catalogue import libraries
 from tests.figures.record import Record, Values
 from tests.support.paths import ROOT
 

@@ -5,16 +5,16 @@ from types import SimpleNamespace as Fake
 
 import pytest
 
+from model_check.building.errors import TargetError
+from model_check.building.session import BuildSession
 from model_check.conform import known_bugs
 from model_check.findings.consequence import Consequence
 from model_check.findings.grouping import ViolationGroup
 from model_check.findings.signature import RunSignatures
-from model_check.kernel.deadline import Deadline
 from model_check.plan.results import SearchFinding
 from model_check.plan.verdict import PlanResult
 from model_check.stepped.protocol.process import AdapterFailed
-from model_check.targets.errors import TargetError
-from model_check.targets.session import BuildSession
+from model_check.support.deadline import Deadline
 from spec.monitor.run import RuleViolation
 from tests.findings.test_known_bugs import CRASH, KNOWN, OTHER, bug_of
 from tests.support.targets import library_target
@@ -57,9 +57,9 @@ def checked(monkeypatch):
     checked.session = BuildSession(checked.said.append)
     checked.bug.versions, checked.bug.corrupts_state = ("1", "2"), True
     monkeypatch.setattr(known_bugs, "target_of", checked.target)
-    monkeypatch.setattr("model_check.targets.target.known_bugs_of", lambda _: [checked.bug])
+    monkeypatch.setattr("model_check.building.target.known_bugs_of", lambda _: [checked.bug])
     monkeypatch.setattr("model_check.plan.known.settings_of", lambda _: ())
-    monkeypatch.setattr("model_check.targets.loaders.library.library_command", checked.command)
+    monkeypatch.setattr("model_check.building.loaders.library.library_command", checked.command)
     monkeypatch.setattr(known_bugs, "comparison_with", lambda it: Release(version=it, close=tuple))
     return checked
 

@@ -3,7 +3,7 @@
 import pytest
 
 from model_check.findings.signature import Signature
-from model_check.runs.consequences.cause_names import CauseNames
+from model_check.simulator.consequences.cause_names import CauseNames
 
 RARE = "leader without a vote"
 

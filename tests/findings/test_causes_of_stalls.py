@@ -8,10 +8,10 @@ import pytest
 from model_check.findings.conditions import CHANGE, SINGLE_VOTER
 from model_check.findings.signature import Signature, widest
 from model_check.findings.stall import NON_VOTER_SILENT, PROGRESS, Stall, StuckRead
-from model_check.runs.consequences.cause_names import CauseNames
-from model_check.runs.consequences.dependence import is_bystander
-from model_check.runs.healing.finding import PeriodEnd, with_stall
-from model_check.runs.healing.goals import NO_LEADER
+from model_check.simulator.consequences.cause_names import CauseNames
+from model_check.simulator.consequences.dependence import is_bystander
+from model_check.simulator.healing.finding import PeriodEnd, with_stall
+from model_check.simulator.healing.goals import NO_LEADER
 from spec.rules import RULES_BY_ID
 from tests.simulator.test_healing_parts import ASK, symptom
 from tests.support.given_runs import configuration, on_link, run_in

@@ -5,11 +5,11 @@ from pathlib import Path
 
 import pytest
 
+from model_check.building.known_bugs import harness_conditions
 from model_check.findings import conditions, crashes
 from model_check.findings.baseline_file import read_baseline
 from model_check.findings.baseline_migration import key_of_detail, released_keys
 from model_check.stepped.confirming.failures import failure_label
-from model_check.targets.known_bugs import harness_conditions
 
 STORED = Path(__file__).with_name("baselines_0_4_0")
 

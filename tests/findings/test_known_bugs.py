@@ -2,16 +2,16 @@
 
 import pytest
 
-from model_check.findings.settings import SettingValue
-from model_check.findings.signature import RunSignatures, Signature
-from model_check.targets.catalogue import libraries
-from model_check.targets.known_bugs import (
+from model_check.building.catalogue import libraries
+from model_check.building.known_bugs import (
     KnownBug,
     known_bugs_of,
     matching_bugs,
     shipped_schedules,
     without_consequences,
 )
+from model_check.findings.settings import SettingValue
+from model_check.findings.signature import RunSignatures, Signature
 from spec.monitor.run import RuleViolation
 from tests.support.paths import FINDINGS
 

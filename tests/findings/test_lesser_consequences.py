@@ -7,15 +7,15 @@ import pytest
 from model_check.findings import lesser_consequences
 from model_check.findings.consequence import DATA_DAMAGE, Consequence
 from model_check.findings.stall import Stall
-from model_check.kernel.deadline import Deadline
 from model_check.kernel.monitor import Violation
 from model_check.plan.consequences import with_consequences
 from model_check.plan.core import CoreSubject
 from model_check.plan.plan import SEARCHES
 from model_check.plan.results import SearchResult
 from model_check.plan.verdict import PlanResult
-from model_check.runs.run import RunMove
-from model_check.runs.shorten import shortened
+from model_check.simulator.run import RunMove
+from model_check.simulator.shorten import shortened
+from model_check.support.deadline import Deadline
 from raft_ref import (
     Apply,
     ClientRequest,

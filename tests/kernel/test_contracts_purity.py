@@ -9,11 +9,11 @@ from typing import Any
 import pytest
 
 from model_check.kernel.contracts import ContractError
-from model_check.kernel.deadline import Deadline
 from model_check.kernel.engine.explorer import explore as explore_compiled
 from model_check.kernel.explore import Budget, Exploration, explore
 from model_check.kernel.node import Outcome
 from model_check.kernel.symbolic.search import explore as explore_symbolic
+from model_check.support.deadline import Deadline
 from tests.support.deadlines import out_of_time_when
 from tests.support.engines import all_states, by_reference
 from tests.support.toys import Counters, NeverAllAtTwo, Ping, counters

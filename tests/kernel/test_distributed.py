@@ -13,14 +13,14 @@ from pathlib import Path
 import pytest
 
 from model_check.kernel.checkpoints import Checkpoints
-from model_check.kernel.deadline import Deadline, OutOfTime
 from model_check.kernel.distributed import connection, explorer, watchdog
 from model_check.kernel.distributed.pool import actor_pool
 from model_check.kernel.explore import Budget
 from model_check.kernel.means import Means, explore_system
-from model_check.kernel.worker_processes import LOSS, ClusterUnavailable, RayMissing, WorkerLost
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
+from model_check.support.deadline import Deadline, OutOfTime
+from model_check.support.worker_processes import LOSS, ClusterUnavailable, RayMissing, WorkerLost
 from tests.support.engines import assert_replays, summary
 from tests.support.fake_ray import GetTimeoutError, RayError, RayTaskError, ray  # noqa: F401
 from tests.support.toys import Counters, NeverBothAtTwo, counters

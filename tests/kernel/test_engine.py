@@ -7,12 +7,12 @@ from dataclasses import replace
 
 import pytest
 
-from model_check.kernel.deadline import Deadline
 from model_check.kernel.engine.explorer import explore
 from model_check.kernel.engine.search import CompiledSearch, EngineOptions
 from model_check.kernel.explore import Budget, Figures
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
+from model_check.support.deadline import Deadline
 from spec.properties import PROPERTY_NAMES
 from tests.support import broken_cores
 from tests.support.engines import assert_replays, by_reference, compiled, summary

@@ -24,7 +24,6 @@ from model_check.kernel.checkpoints import (
     opened,
     read_manifest,
 )
-from model_check.kernel.deadline import Deadline
 from model_check.kernel.engine import search, storage
 from model_check.kernel.engine.explorer import explore
 from model_check.kernel.engine.search import EngineOptions
@@ -33,6 +32,7 @@ from model_check.kernel.node import Outcome
 from model_check.kernel.system import System
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
+from model_check.support.deadline import Deadline
 from tests.kernel.test_engine_labelling import Pointers, pointers
 from tests.kernel.test_engine_symmetry import (
     NeverFarApart,

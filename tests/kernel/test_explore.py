@@ -9,7 +9,6 @@ import pytest
 
 from model_check import kernel
 from model_check.kernel.actions import Deliver, Occur
-from model_check.kernel.deadline import Deadline
 from model_check.kernel.explore import (
     DEADLINE_INTERVAL,
     PROGRESS_INTERVAL,
@@ -25,6 +24,7 @@ from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.setup import NETWORK_NAMES
 from model_check.raft.system import RaftNode, RaftSystem, raft_system
+from model_check.support.deadline import Deadline
 from raft_ref import NodeState, Restart
 from tests.support.engines import compiled, summary
 from tests.support.sizes import one_for_each

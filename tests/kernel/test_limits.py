@@ -11,7 +11,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from model_check.kernel import checkpoints, deadline, explore, machine
+from model_check.kernel import checkpoints, explore
 from model_check.kernel.actions import Occur
 from model_check.kernel.checkpoints import (
     CheckpointError,
@@ -24,7 +24,6 @@ from model_check.kernel.checkpoints import (
     read_manifest,
 )
 from model_check.kernel.counterexample import replay, replayed
-from model_check.kernel.deadline import Deadline, OutOfTime, enforced, interrupts_deferred
 from model_check.kernel.explore import Beam, Budget, Exploration
 from model_check.kernel.graphs.graph import explore_graph
 from model_check.kernel.means import Means, explore_system
@@ -32,6 +31,8 @@ from model_check.kernel.network import Fifo, Once
 from model_check.kernel.state_graph import state_graph
 from model_check.kernel.symbolic import search
 from model_check.kernel.system import System
+from model_check.support import deadline, machine
+from model_check.support.deadline import Deadline, OutOfTime, enforced, interrupts_deferred
 from tests.support.toys import Counters, NeverBothAtTwo, counters
 
 # --- checkpoints ---------------------------------------------------------------------------------

@@ -6,8 +6,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from model_check.kernel.deadline import INTERRUPT, Deadline
 from model_check.kernel.shortening import in_halves, in_sweeps, omitting, one_by_one, shorten
+from model_check.support.deadline import INTERRUPT, Deadline
 from tests.support.deadlines import out_of_time_when
 
 ORDERS = pytest.mark.parametrize("order", [one_by_one, in_sweeps])

@@ -20,7 +20,7 @@ from model_check import (
 from model_check.kernel.actions import Lose, Occur
 from model_check.kernel.contracts import ContractError
 from model_check.kernel.counterexample import replay
-from model_check.kernel.deadline import Deadline, OutOfTime
+from model_check.support.deadline import Deadline, OutOfTime
 from tests.support.sizes import sized
 from tests.support.toys import (
     Counters,

@@ -6,8 +6,8 @@ import pickle
 
 import pytest
 
-from model_check.kernel.deadline import Deadline, OutOfTime
-from model_check.kernel.stop_reason import limit_of
+from model_check.support.deadline import Deadline, OutOfTime
+from model_check.support.stop_reason import limit_of
 
 
 def test_a_deadline_that_passes_in_a_worker_is_a_limit_of_time():

@@ -11,7 +11,6 @@ import pytest
 from model_check.cli.main import run
 from model_check.kernel.actions import Lose
 from model_check.kernel.contracts import ContractError
-from model_check.kernel.deadline import INTERRUPT, OutOfTime
 from model_check.kernel.explore import UNLIMITED, Budget
 from model_check.kernel.monitor import Memory, PropertyMonitor
 from model_check.kernel.network import Fifo, Network, Once
@@ -23,6 +22,7 @@ from model_check.kernel.system import System
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Means, Setup, check
 from model_check.raft.system import RaftNode
+from model_check.support.deadline import INTERRUPT, OutOfTime
 from spec.property_forms import Step, StepProperty
 from tests.support.engines import assert_replays, by_reference
 from tests.support.interrupts import interrupt

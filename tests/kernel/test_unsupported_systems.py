@@ -5,7 +5,7 @@ import pytest
 from model_check.kernel.checkpoints import Checkpoints
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Means, Setup, check
-from raft_ref.entry import systems
+from raft_ref.support import systems
 
 
 def test_ray_and_checkpoints_are_refused(monkeypatch, tmp_path):

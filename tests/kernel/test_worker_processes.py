@@ -14,10 +14,10 @@ from types import SimpleNamespace
 import psutil
 import pytest
 
-from model_check.kernel.deadline import Deadline, OutOfTime
 from model_check.kernel.distributed.connection import connected
 from model_check.kernel.distributed.pool import actor_pool
-from model_check.kernel.worker_processes import (
+from model_check.support.deadline import Deadline, OutOfTime
+from model_check.support.worker_processes import (
     ClusterUnavailable,
     leaving_interrupts_to_the_parent,
     workers,

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from model_check.runs.against.nearby import NearbySearch
+from model_check.simulator.against.nearby import NearbySearch
 from model_check.stepped.describe import describe_event
 from tests.known_answers.answers import digest
 from tests.support.changed_servers import build, commits, lazy, lying, occurrence_in

@@ -11,13 +11,13 @@ from model_check.kernel.interning import Numbering
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.mutants import MUTANTS
-from model_check.runs.consequences.guides import known_guides
-from model_check.runs.consequences.search import ConsequenceSearch
-from model_check.runs.core import CoreServers, Swarm
-from model_check.runs.guided import search
-from model_check.runs.run import Run
-from model_check.runs.shorten import shortened
-from model_check.runs.situation_observer import SituationObserver
+from model_check.simulator.consequences.guides import known_guides
+from model_check.simulator.consequences.search import ConsequenceSearch
+from model_check.simulator.core import CoreServers, Swarm
+from model_check.simulator.guided import search
+from model_check.simulator.run import Run
+from model_check.simulator.shorten import shortened
+from model_check.simulator.situation_observer import SituationObserver
 from model_check.stepped.describe import describe_action
 from model_check.stepped.protocol import reported_state
 from model_check.stepped.servers.adapter import AdapterServers

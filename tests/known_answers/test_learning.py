@@ -6,12 +6,12 @@ from dataclasses import replace
 
 import pytest
 
-from model_check.kernel.deadline import Deadline
 from model_check.kernel.explore import Budget
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Means
 from model_check.stepped.exploring.exploration import conform
 from model_check.stepped.self_test import checks
+from model_check.support.deadline import Deadline
 from tests.known_answers.answers import digest, listed
 from tests.known_answers.test_playing import finding_of
 from tests.support.conversations import setup_of

@@ -7,7 +7,6 @@ from dataclasses import replace
 
 import pytest
 
-from model_check.kernel.deadline import Deadline
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.mutants import MUTANTS
@@ -19,6 +18,7 @@ from model_check.stepped.play.player import Player
 from model_check.stepped.play.selection import RunSelection
 from model_check.stepped.schedules.writer import core_schedule_text
 from model_check.stepped.setup import with_features
+from model_check.support.deadline import Deadline
 from tests.known_answers.answers import digest, listed
 from tests.support.conversations import setup_of
 from tests.support.seeded_runs import random_runs

@@ -5,10 +5,10 @@ from random import Random
 import pytest
 
 from model_check.raft.custom_events import EventDeclaration
-from model_check.runs.consequences.monitor import ConsequenceChecker
-from model_check.runs.consequences.violation_strategies import ViolationStrategies
-from model_check.runs.goals import GoalDriver
-from model_check.runs.run import Run
+from model_check.simulator.consequences.monitor import ConsequenceChecker
+from model_check.simulator.consequences.violation_strategies import ViolationStrategies
+from model_check.simulator.goals import GoalDriver
+from model_check.simulator.run import Run
 from model_check.stepped.describe import describe_action
 from model_check.stepped.simulation.mixes import SCRIPTS, draw_mix
 from raft_ref import ChangeRequest, ReadRequest, Restart

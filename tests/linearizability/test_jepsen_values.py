@@ -8,7 +8,7 @@ import pytest
 from model_check.linearizability.files import find_runs, read_history
 from model_check.linearizability.jepsen.edn import NotEdn, first_form
 from model_check.linearizability.judging import judge_history, verdict_of
-from raft_ref.files.errors import InputError
+from raft_ref.support.errors import InputError
 from tests.cli.test_linearizable_files import columns, maps
 
 CLASSES = r"""

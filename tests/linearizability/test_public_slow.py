@@ -8,9 +8,9 @@ from pathlib import Path
 
 import pytest
 
+from model_check.building.release import release_files
 from model_check.linearizability.files import find_runs, read_history
 from model_check.linearizability.judging import judge_history, verdict_of, with_adequacy
-from model_check.targets.release import release_files
 from tests.support.paths import ROOT
 from tests.trace.test_traces_etcd import require_conformance
 

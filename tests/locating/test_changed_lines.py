@@ -4,13 +4,13 @@ from pathlib import Path
 
 import pytest
 
+from model_check.building.catalogue import choose
+from model_check.building.checkout import Checkout
+from model_check.building.coverage.changes import unreached_lines
+from model_check.building.loaders.library_build import LibraryBuild
+from model_check.building.probes.braces import with_probes
 from model_check.conform.answer.source import unreached_note
 from model_check.plan.subject import Subject
-from model_check.targets.catalogue import choose
-from model_check.targets.checkout import Checkout
-from model_check.targets.coverage.changes import unreached_lines
-from model_check.targets.loaders.library_build import LibraryBuild
-from model_check.targets.probes.braces import with_probes
 from tests.support import projects
 from tests.support.planted import plant
 from tests.support.projects import ADAPTER, COMMAND, RAFT, commit, project_file, write
@@ -49,7 +49,7 @@ def test_a_module_that_gets_no_probes_is_not_called_unreached(answer):
 @pytest.mark.expensive
 @pytest.mark.parametrize(("body", "is_changed"), [("b()", True), ("a() /* b */", False)])
 def test_a_first_finding_waits_for_no_second_build(body, is_changed, answer, monkeypatch):
-    monkeypatch.delattr("model_check.targets.loaders.project.probed_project")
+    monkeypatch.delattr("model_check.building.loaders.project.probed_project")
     keys = project_file(adapter=COMMAND, language="go")
     commit({"adapter.py": RAFT, "raft.go": "func step() { a() }", **keys})
     write({"raft.go": f"func step() {{ {body} }}"})

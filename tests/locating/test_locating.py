@@ -8,23 +8,23 @@ from xml.etree import ElementTree
 
 import pytest
 
+from model_check.building.build_errors import build_error
+from model_check.building.cargo import Cargo
+from model_check.building.catalogue import choose
+from model_check.building.changes import changed_lines
+from model_check.building.checkout import Checkout, mirror
+from model_check.building.coverage.jacoco import JacocoMeter
+from model_check.building.coverage.llvm import LlvmMeter
+from model_check.building.loaders.library_build import library_build
+from model_check.building.probes.braces import with_probes
+from model_check.building.probes.table import ProbeTable, SourceProbe
+from model_check.building.source_code import functions_in
+from model_check.building.stacks import library_stack
 from model_check.cli.main import run
 from model_check.findings.location import CodePlace
-from model_check.targets.build_errors import build_error
-from model_check.targets.cargo import Cargo
-from model_check.targets.catalogue import choose
-from model_check.targets.checkout import Checkout, mirror
-from model_check.targets.coverage.jacoco import JacocoMeter
-from model_check.targets.coverage.llvm import LlvmMeter
-from model_check.targets.loaders.library_build import library_build
-from model_check.targets.locating.changes import changed_lines
-from model_check.targets.locating.locator import Evidence, Locator, with_crash_first
-from model_check.targets.locating.ranking import FunctionRanking, WeightedRun
-from model_check.targets.locating.stacks import library_stack
-from model_check.targets.probes.braces import with_probes
-from model_check.targets.probes.table import ProbeTable, SourceProbe
-from model_check.targets.source_code import functions_in
-from raft_ref.entry.github import annotation
+from model_check.locating.locator import Evidence, Locator, with_crash_first
+from model_check.locating.ranking import FunctionRanking, WeightedRun
+from raft_ref.support.github import annotation
 
 # Each § marks the place of a probe.
 RUST = """impl<'a, F: Fn() -> u8> Store for Log<'a, F> {

@@ -11,7 +11,7 @@ import click
 import pytest
 
 from model_check.conform import locations
-from model_check.kernel.deadline import Deadline
+from model_check.support.deadline import Deadline
 from tests.support import projects
 from tests.support.partial_plans import use_only
 from tests.support.planted import compared_report, line_of, plant, replayed_report
@@ -87,9 +87,7 @@ def test_a_dependency_in_any_folder_is_not_named():
 
 @pytest.mark.expensive
 def test_an_answer_without_a_place_says_why(raft_ref, monkeypatch):
-    monkeypatch.setattr(
-        "model_check.targets.locating.ranking.FunctionRanking.suspects", lambda *_: []
-    )
+    monkeypatch.setattr("model_check.locating.ranking.FunctionRanking.suspects", lambda *_: [])
     write({"adapter.py": VOTES_TWICE, "run.txt": projects.TWO_VOTES})
     _, printed = raft_ref("conform", "replay", "run.txt", "--", sys.executable, "adapter.py")
     assert "the run of cause 1 shows no line of the Raft's own source" in " ".join(printed.split())
@@ -97,7 +95,7 @@ def test_an_answer_without_a_place_says_why(raft_ref, monkeypatch):
 
 def test_locating_ends_with_the_budget(raft_ref, monkeypatch):
     monkeypatch.setattr(
-        "model_check.targets.loaders.command.probed_script", lambda *_: time.sleep(600)
+        "model_check.building.loaders.command.probed_script", lambda *_: time.sleep(600)
     )
     monkeypatch.setattr(locations, "Deadline", lambda *_: Deadline(0))
     write({"adapter.py": VOTES_TWICE, "run.txt": projects.TWO_VOTES})

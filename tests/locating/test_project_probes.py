@@ -6,15 +6,15 @@ import re
 
 import pytest
 
-from model_check.targets.checkout import TreeFile
-from model_check.targets.locating.changes import changed_lines, unreached_changes
-from model_check.targets.locating.stacks import project_stack
-from model_check.targets.probes.basic_blocks import with_block_probes
-from model_check.targets.probes.python import python_probes
-from model_check.targets.probes.table import ProbeTable, SourceProbe
-from model_check.targets.projects.probed import _with_probes
-from model_check.targets.projects.protocol_code import project_code
-from model_check.targets.protocol_code import ProtocolCode, handwritten
+from model_check.building.changes import changed_lines, unreached_changes
+from model_check.building.checkout import TreeFile
+from model_check.building.probes.basic_blocks import with_block_probes
+from model_check.building.probes.python import python_probes
+from model_check.building.probes.table import ProbeTable, SourceProbe
+from model_check.building.projects.probed import _with_probes
+from model_check.building.projects.protocol_code import project_code
+from model_check.building.protocol_code import ProtocolCode, handwritten
+from model_check.building.stacks import project_stack
 
 # Each § marks the place of a probe, and « » the braces that it needs.
 RUST = """fn step(m: Message) -> Result<String> {

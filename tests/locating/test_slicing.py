@@ -2,11 +2,11 @@
 
 import pytest
 
-from model_check.targets.locating.ranking import FunctionRanking
-from model_check.targets.locating.slicing import ProbedStep, Slice, Span, windows
-from model_check.targets.locating.topics import topic_of
-from model_check.targets.probes.table import ProbeTable, SourceProbe
-from model_check.targets.source_code import functions_in
+from model_check.building.probes.table import ProbeTable, SourceProbe
+from model_check.building.source_code import functions_in
+from model_check.locating.ranking import FunctionRanking
+from model_check.locating.slicing import ProbedStep, Slice, Span, windows
+from model_check.locating.topics import topic_of
 
 
 def named(rule, code, *steps, suffix="go"):

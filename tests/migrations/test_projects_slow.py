@@ -8,7 +8,7 @@ import sys
 
 import pytest
 
-from model_check.targets.go import find_go
+from model_check.building.go import find_go
 from tests.integration.packaging.shell import attempt, succeed
 from tests.migrations.record_files import RELEASES
 from tests.support.answers import flat

@@ -15,7 +15,7 @@ from model_check.output.answer import Answer, Cause, Finding, SearchCase, Source
 from model_check.output.files.kinds import JUNIT, PAGE
 from model_check.output.junit import as_junit
 from model_check.output.report import Report, answer_part, as_json, part_from
-from model_check.web.pages.answer import write_answer
+from model_check.pages.answer import write_answer
 from tests.output.answers import MARKUP, answers
 
 FINDING = Finding(violates="VOTE-ONCE", key="twice", severity="BROKEN RULE", title="votes twice")

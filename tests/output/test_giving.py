@@ -29,7 +29,7 @@ def failure(*arguments):
 @pytest.fixture
 def cache(monkeypatch, tmp_path):
     monkeypatch.delenv("RAFT_REF_VERBOSE")
-    monkeypatch.setattr("model_check.kernel.user_cache.user_cache", lambda: tmp_path / "cache")
+    monkeypatch.setattr("model_check.support.user_cache.user_cache", lambda: tmp_path / "cache")
     return tmp_path / "cache"
 
 

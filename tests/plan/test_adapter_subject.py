@@ -9,7 +9,6 @@ from types import SimpleNamespace
 
 import pytest
 
-from model_check.kernel.deadline import Deadline
 from model_check.kernel.explore import without_garbage_collection
 from model_check.plan.adapter.declared import DeclaredSubject
 from model_check.plan.adapter.subject import adapter_subject
@@ -20,12 +19,13 @@ from model_check.plan.plan import SEARCHES, WITH_SIMULATIONS, estimated_seconds
 from model_check.plan.search import ExhaustiveSearch, RivalRuns, SimulatedRuns
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
-from model_check.runs.guided.search import GuidedSearch
+from model_check.simulator.guided.search import GuidedSearch
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.servers.shortcuts import Shortcuts
 from model_check.stepped.setup import AdapterSetup
+from model_check.support.deadline import Deadline
 from spec.monitor.profiles import PAPER
 from spec.observation.key_value import KEY_VALUE
 from tests.support import in_process, odd_raft

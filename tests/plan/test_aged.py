@@ -6,9 +6,9 @@ from dataclasses import replace
 
 import pytest
 
-from model_check.kernel.deadline import Deadline
 from model_check.plan.core import CoreSubject
 from model_check.plan.runs import AGED
+from model_check.support.deadline import Deadline
 
 SATURATING = """
 from raft_ref import Leader, Transition, replication

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from model_check.kernel.deadline import Deadline
 from model_check.plan.core import CoreSubject
 from model_check.plan.plan import plan_of
 from model_check.plan.search import RandomRuns
+from model_check.support.deadline import Deadline
 from tests.support import age_bugs
 
 pytestmark = pytest.mark.slow("ladder")

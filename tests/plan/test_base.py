@@ -8,19 +8,19 @@ from types import SimpleNamespace as Fake
 
 import pytest
 
-from model_check.kernel.deadline import Deadline
+from model_check.building.errors import UnknownBase
+from model_check.building.session import BuildSession
 from model_check.plan.adapter.subject import AdapterSubject
 from model_check.plan.guided import GuidedSearchRunner
 from model_check.plan.results import SearchResult
 from model_check.raft.age import ClusterAge
 from model_check.raft.bounds import Bounds
-from model_check.runs.against import similar
-from model_check.runs.run import Run
-from model_check.runs.stabilize import stabilize
+from model_check.simulator.against import similar
+from model_check.simulator.run import Run
+from model_check.simulator.stabilize import stabilize
 from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.servers.against import AdapterBuild, BaseDifferences, comparison_with
-from model_check.targets.errors import UnknownBase
-from model_check.targets.session import BuildSession
+from model_check.support.deadline import Deadline
 from raft_ref import ElectionTimeout, Restart
 from raft_ref.examples import toy
 from tests.support.conversations import conversations, setup_of  # noqa: F401
@@ -142,8 +142,8 @@ def test_a_build_keeps_its_process_until_the_adapter_differs():
 )
 def test_a_tested_release_has_only_its_own_known_bugs(base, known, monkeypatch):
     bugs = Fake(versions=["1.0.0"], signatures=["a"]), Fake(versions=["2.0.0"], signatures=["b"])
-    monkeypatch.setattr("model_check.targets.target.known_bugs_of", lambda _: bugs)
-    monkeypatch.setattr("model_check.targets.loaders.library.built", lambda it, *_: (str(it),))
+    monkeypatch.setattr("model_check.building.target.known_bugs_of", lambda _: bugs)
+    monkeypatch.setattr("model_check.building.loaders.library.built", lambda it, *_: (str(it),))
     target = replace(library_target("raft-rs@2.0.0"), tested_versions=("1.0.0", "2.0.0"))
     said = []
     with BuildSession(said.append) as session:

@@ -12,11 +12,11 @@ from model_check.findings.baseline_file import NewEntry, extend_baseline, read_b
 from model_check.findings.conditions import COUNTING
 from model_check.findings.signature import MIN_SAMPLES, Signature
 from model_check.raft.runs.stored import recorded_runs
-from model_check.runs.consequences.cause_names import CauseNames
+from model_check.simulator.consequences.cause_names import CauseNames
 from model_check.stepped.confirming import memoized_monitor
 from model_check.stepped.confirming.failures import failure_label
 from model_check.stepped.protocol.cluster import Adapter
-from raft_ref.files.errors import InputError
+from raft_ref.support.errors import InputError
 from spec.rule_forms import Mismatch
 from spec.rules import RULES_BY_ID
 from tests.support import in_process

@@ -5,7 +5,6 @@ from dataclasses import replace
 
 import pytest
 
-from model_check.kernel.deadline import Deadline
 from model_check.plan.adapter.subject import adapter_subject
 from model_check.plan.consequences import with_consequences
 from model_check.plan.execution import run_plan
@@ -15,6 +14,7 @@ from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.setup import AdapterSetup
+from model_check.support.deadline import Deadline
 from tests.support import in_process
 from tests.support.deadlines import alarm_at_call
 from tests.support.paths import PEERS

@@ -6,9 +6,9 @@ from types import SimpleNamespace as Fake
 import pytest
 
 from model_check.plan.consequences import _ConsequenceAnalysis
-from model_check.runs.consequences.search import ConsequenceSearch
-from model_check.runs.goals import GoalDriver, RunEnded
-from model_check.runs.run import RunMove
+from model_check.simulator.consequences.search import ConsequenceSearch
+from model_check.simulator.goals import GoalDriver, RunEnded
+from model_check.simulator.run import RunMove
 from raft_ref import HeartbeatTimeout
 from tests.support.given_runs import run_in
 

@@ -13,6 +13,7 @@ from pathlib import Path
 
 import pytest
 
+from model_check.building.checkout import read_files, without_saved_runs
 from model_check.cli.main import run
 from model_check.conform.known_bugs import _one_for_each_bug
 from model_check.explain.statements import STATEMENTS
@@ -21,7 +22,6 @@ from model_check.findings.grouping import ViolationGroup
 from model_check.findings.known import KnownMatch
 from model_check.findings.promises import PROGRESS_PROMISE, SAFETY_PROMISE
 from model_check.kernel.actions import Occur
-from model_check.kernel.deadline import Deadline, OutOfTime
 from model_check.plan import consequences
 from model_check.plan.consequences import with_consequences
 from model_check.plan.core import CoreSubject
@@ -32,15 +32,15 @@ from model_check.plan.search import DEPTHS, GuidedRuns
 from model_check.plan.verdict import PlanResult
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
-from model_check.runs.consequences.causes import rules_to_blame
-from model_check.runs.consequences.guides import known_guides
-from model_check.runs.consequences.search import ConsequenceSearch
-from model_check.runs.core import CoreServers, Swarm
+from model_check.simulator.consequences.causes import rules_to_blame
+from model_check.simulator.consequences.guides import known_guides
+from model_check.simulator.consequences.search import ConsequenceSearch
+from model_check.simulator.core import CoreServers, Swarm
 from model_check.stepped.confirming.result import ReplayResult
 from model_check.stepped.play.player import Player
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.servers.adapter import AdapterServers
-from model_check.targets.checkout import read_files, without_saved_runs
+from model_check.support.deadline import Deadline, OutOfTime
 from raft_ref import ClientRequest, ElectionTimeout, TransferRequest, TransferTimeout
 from spec.monitor.run import RuleViolation
 from spec.rules import RULES_BY_ID

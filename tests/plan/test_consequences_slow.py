@@ -7,10 +7,10 @@ import json
 import pytest
 
 from model_check.cli.main import run
-from model_check.kernel.deadline import Deadline
 from model_check.plan.consequences import with_consequences
 from model_check.plan.detection import HARMFUL_MUTANTS
 from model_check.stepped.protocol.core import COMMAND
+from model_check.support.deadline import Deadline
 from tests.detection.consequences import is_shown, measured, read
 from tests.plan.test_consequences import first_finding
 from tests.support.surveys import assert_apart, causes_of, guided, with_bugs

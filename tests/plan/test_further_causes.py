@@ -3,9 +3,9 @@
 from types import SimpleNamespace as Fake
 
 from model_check.findings.signature import Signature
-from model_check.kernel.deadline import Deadline
 from model_check.plan.variants import MOST_CAUSES, with_further_causes
-from model_check.runs.guided.variants import VariantRun
+from model_check.simulator.guided.variants import VariantRun
+from model_check.support.deadline import Deadline
 
 
 def test_a_reported_clause_does_not_hide_another_clause_of_its_rule():

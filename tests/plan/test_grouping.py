@@ -13,7 +13,7 @@ from model_check.findings.lesser_consequences import LOW_READ_INDEX
 from model_check.findings.stall import Stall
 from model_check.plan import grouping
 from model_check.plan.results import SearchFinding
-from model_check.runs.consequences.causes import all_causes
+from model_check.simulator.consequences.causes import all_causes
 from tests.simulator.test_blame import breach
 
 # Rules, of which PREVOTE-QUORUM serves only liveness.

@@ -5,21 +5,21 @@ from dataclasses import replace
 
 import pytest
 
-from model_check.kernel.deadline import Deadline
+from model_check.building.known_bugs import KnownBug
 from model_check.plan.adapter.subject import adapter_subject
 from model_check.plan.answer.notes import plan_notes
 from model_check.plan.execution import run_plan
 from model_check.plan.known import BugsOfRelease
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
-from model_check.runs.guided.continuing import ContinuingChecker
-from model_check.runs.run import Run
-from model_check.runs.stabilize import stabilize
+from model_check.simulator.guided.continuing import ContinuingChecker
+from model_check.simulator.run import Run
+from model_check.simulator.stabilize import stabilize
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.core import COMMAND
 from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.setup import AdapterSetup
-from model_check.targets.known_bugs import KnownBug
+from model_check.support.deadline import Deadline
 from raft_ref import ElectionTimeout, Restart
 from spec.monitor.run import RunMonitor
 from tests.plan.test_base import CRASHES, FORGETS, subject_of

@@ -6,8 +6,8 @@ import pytest
 
 from model_check.plan.features import ALL_FEATURES
 from model_check.raft.check import Setup
-from model_check.runs.core import CoreServers, Swarm
-from model_check.runs.guided.search import GuidedSearch
+from model_check.simulator.core import CoreServers, Swarm
+from model_check.simulator.guided.search import GuidedSearch
 from raft_ref import commit, election, node, replication
 from raft_ref.extensions import conflict_hints, contact, reads, snapshots
 from tests.support.plans import search_named

@@ -16,10 +16,10 @@ from model_check.plan.runs import LASTING
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.custom_events import EventDeclaration
-from model_check.runs.availability.scenarios import directed_scenarios, random_scenario
-from model_check.runs.availability.search import MAJORITY_STALLS, LastingFaultSearch
-from model_check.runs.healing.lasting.clocks import ScheduledTimers
-from model_check.runs.healing.lasting.phase import BRIEF_TIMEOUTS, LONG_TIMEOUTS, TIMEOUTS
+from model_check.simulator.availability.scenarios import directed_scenarios, random_scenario
+from model_check.simulator.availability.search import MAJORITY_STALLS, LastingFaultSearch
+from model_check.simulator.healing.lasting.clocks import ScheduledTimers
+from model_check.simulator.healing.lasting.phase import BRIEF_TIMEOUTS, LONG_TIMEOUTS, TIMEOUTS
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.core import COMMAND as CORE
 from model_check.stepped.protocol.custom import check_declarations
@@ -45,9 +45,9 @@ def _without_processes(monkeypatch):
 
 @pytest.fixture(autouse=True)
 def _without_long_waits(monkeypatch):
-    monkeypatch.setattr("model_check.runs.availability.search.LONG_TIMEOUTS", BRIEF_TIMEOUTS)
+    monkeypatch.setattr("model_check.simulator.availability.search.LONG_TIMEOUTS", BRIEF_TIMEOUTS)
     timeouts = sized(BRIEF_TIMEOUTS + 4, full=TIMEOUTS)
-    monkeypatch.setattr("model_check.runs.availability.search.TIMEOUTS", timeouts)
+    monkeypatch.setattr("model_check.simulator.availability.search.TIMEOUTS", timeouts)
 
 
 def finished(command, scenarios, base=None, **options):
@@ -112,7 +112,7 @@ def test_real_ticks_and_write_errors_reach_the_library(habits, scenario, expecte
 
 @pytest.mark.expensive
 def test_a_late_recovery_is_no_violation(monkeypatch):
-    monkeypatch.setattr("model_check.runs.availability.search.LONG_TIMEOUTS", LONG_TIMEOUTS)
+    monkeypatch.setattr("model_check.simulator.availability.search.LONG_TIMEOUTS", LONG_TIMEOUTS)
     assert not stalls((*CLOCKED, "slow-watchdog", "promises"), [FAILING_LEADER])
 
 
@@ -133,7 +133,7 @@ def test_a_server_that_fails_under_a_fault_is_reported():
 def test_a_stall_is_new_only_if_the_base_makes_progress(
     old, new, verdicts, old_violations, monkeypatch
 ):
-    monkeypatch.setattr("model_check.runs.availability.search.SEEDS", 2)
+    monkeypatch.setattr("model_check.simulator.availability.search.SEEDS", 2)
     with closing(comparison_with((*CLOCKED, *old.split()))) as base:
         found = stalls((*CLOCKED, *new.split()), [FAILING_LEADER], base)
     assert ([*found.values()], base.old.total()) == (verdicts, old_violations)

@@ -4,7 +4,6 @@ from unittest.mock import Mock
 
 import pytest
 
-from model_check.kernel.deadline import Deadline
 from model_check.plan.execution import run_plan
 from model_check.plan.features import ALL_FEATURES
 from model_check.plan.plan import likeliest_first, plan_of, with_scenes, with_servers
@@ -12,6 +11,7 @@ from model_check.plan.results import SearchFinding
 from model_check.plan.runs import DISKS
 from model_check.plan.search import ExhaustiveSearch, GuidedRuns, SimulatedRuns
 from model_check.plan.shares import trimmed
+from model_check.support.deadline import Deadline
 from tests.support.plans import Prepared
 
 

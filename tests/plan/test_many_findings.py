@@ -7,20 +7,20 @@ from dataclasses import replace
 
 import pytest
 
-from model_check.kernel.deadline import Deadline
 from model_check.kernel.explore import Budget
 from model_check.kernel.means import Means
 from model_check.plan.answer import figures
 from model_check.plan.search import DEPTHS
-from model_check.runs.consequences.causes import rules_to_blame
-from model_check.runs.consequences.search import ConsequenceSearch
-from model_check.runs.guided.search import GuidedSearch
-from model_check.runs.shorten import shortened_within
+from model_check.simulator.consequences.causes import rules_to_blame
+from model_check.simulator.consequences.search import ConsequenceSearch
+from model_check.simulator.guided.search import GuidedSearch
+from model_check.simulator.shorten import shortened_within
 from model_check.stepped.exploring.exploration import conform
 from model_check.stepped.protocol.cluster import Cluster
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.protocol.step_failure import StepFailed
 from model_check.stepped.servers.adapter import AdapterServers
+from model_check.support.deadline import Deadline
 from tests.plan.test_consequences import breaches
 from tests.simulator.test_guided import toy
 from tests.support.plans import search_named

@@ -14,9 +14,7 @@ import pytest
 
 from model_check.cli.main import run
 from model_check.cli.options.values import DurationOption
-from model_check.kernel.deadline import Deadline, OutOfTime
 from model_check.kernel.engine.prepared import prepare
-from model_check.kernel.stop_reason import StopReason
 from model_check.plan.core import CoreSubject
 from model_check.plan.detection import MatrixCell, bug_situations, detection, matrix
 from model_check.plan.execution import Workers, run_plan
@@ -37,8 +35,10 @@ from model_check.raft.bounds import Bounds
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.own_core import CORE_FUNCTIONS, mutant_named
 from model_check.raft.runs.stored import recorded_runs
-from model_check.runs.guided.search import SearchCoverage
+from model_check.simulator.guided.search import SearchCoverage
 from model_check.stepped.protocol.cluster import Adapter
+from model_check.support.deadline import Deadline, OutOfTime
+from model_check.support.stop_reason import StopReason
 from raft_ref import Restart
 from spec.rules import ALL_RULES
 from tests.support import in_process

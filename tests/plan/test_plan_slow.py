@@ -11,7 +11,6 @@ from typing import get_args
 import pytest
 
 from model_check.cli.main import run
-from model_check.kernel.deadline import Deadline
 from model_check.plan.core import CoreSubject
 from model_check.plan.detection import HARMFUL_MUTANTS, matrix
 from model_check.plan.execution import run_plan
@@ -22,6 +21,7 @@ from model_check.plan.search import OldClusterRuns, RandomRuns, SubjectKind
 from model_check.raft.mutants import MUTANTS
 from model_check.stepped.protocol.core import COMMAND
 from model_check.stepped.self_test.effects import remedy_for
+from model_check.support.deadline import Deadline
 from spec.monitor.profiles import PROFILES, VARIANT_FEATURES
 from tests.detection import record
 from tests.detection.mutants import core_mutants

@@ -6,8 +6,9 @@ from dataclasses import replace
 import pytest
 from msgspec import structs
 
+from model_check.building.session import BuildSession
+from model_check.building.target import CommandTarget
 from model_check.conform.answer.stepped.plan import plan_summary
-from model_check.kernel.deadline import Deadline
 from model_check.plan.adapter.subject import adapter_subject
 from model_check.plan.plan import plan_of
 from model_check.plan.search import GuidedRuns, SimulatedRuns, strata_of
@@ -17,8 +18,7 @@ from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.setup import AdapterSetup
-from model_check.targets.session import BuildSession
-from model_check.targets.target import CommandTarget
+from model_check.support.deadline import Deadline
 from tests.support.paths import PEERS
 
 WHOLE = plan_of("adapter", "quick", frozenset())

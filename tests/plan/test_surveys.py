@@ -7,7 +7,6 @@ from contextlib import closing, contextmanager
 
 import pytest
 
-from model_check.kernel.deadline import Deadline, OutOfTime
 from model_check.plan.adapter.subject import adapter_subject
 from model_check.plan.consequences import with_consequences
 from model_check.plan.core import CoreSubject
@@ -17,17 +16,23 @@ from model_check.plan.search import DEPTHS
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.runs.stored import recorded_runs
-from model_check.runs.consequences.causes import Blame, all_causes, rules_to_blame, single_causes
-from model_check.runs.failures import MOST_FAILURES, TOO_MANY, is_known
-from model_check.runs.guided.continuing import ContinuingSearch
-from model_check.runs.guided.earlier_violations import EarlierViolations
-from model_check.runs.run import Run, RunMove
+from model_check.simulator.consequences.causes import (
+    Blame,
+    all_causes,
+    rules_to_blame,
+    single_causes,
+)
+from model_check.simulator.failures import MOST_FAILURES, TOO_MANY, is_known
+from model_check.simulator.guided.continuing import ContinuingSearch
+from model_check.simulator.guided.earlier_violations import EarlierViolations
+from model_check.simulator.run import Run, RunMove
 from model_check.stepped.confirming import failures
 from model_check.stepped.protocol.cluster import Adapter, Cluster
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.protocol.step_failure import RESET, StepFailed
 from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.setup import AdapterSetup
+from model_check.support.deadline import Deadline, OutOfTime
 from raft_ref import ClientRequest, Restart
 from tests.plan.test_consequences import breaches
 from tests.support import in_process

@@ -7,9 +7,9 @@ from unittest.mock import Mock
 
 import pytest
 
-from model_check.kernel.deadline import Deadline, OutOfTime
 from model_check.plan.execution import Workers
 from model_check.plan.tasks import results_in_order
+from model_check.support.deadline import Deadline, OutOfTime
 
 
 @dataclass

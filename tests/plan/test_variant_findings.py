@@ -5,11 +5,11 @@ from types import SimpleNamespace as Fake
 import pytest
 
 from model_check.findings.signature import RunSignatures, Signature
-from model_check.kernel.deadline import Deadline
 from model_check.plan.results import SearchFinding, SearchResult
 from model_check.plan.variants import MOST_ENTRIES, other_variants, with_further_causes
 from model_check.plan.verdict import PlanResult
-from model_check.runs.guided.variants import VariantRun
+from model_check.simulator.guided.variants import VariantRun
+from model_check.support.deadline import Deadline
 
 
 def needing(*needs, name="VOTE-ONCE"):

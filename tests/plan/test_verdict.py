@@ -16,9 +16,9 @@ from model_check.plan.search import ExhaustiveSearch, GuidedRuns, SimulatedRuns
 from model_check.plan.verdict import PlanResult, duration_text
 from model_check.raft.bounds import Bounds
 from model_check.raft.vacuity import NO_COMMIT, NO_LEADER
-from model_check.runs.guided.search import SearchCoverage
-from model_check.runs.healing.exemptions import FULL_LINK, NO_QUORUM
-from model_check.runs.healing.healed import Healed
+from model_check.simulator.guided.search import SearchCoverage
+from model_check.simulator.healing.exemptions import FULL_LINK, NO_QUORUM
+from model_check.simulator.healing.healed import Healed
 from raft_ref import Compact, Restart
 
 GUIDED = GuidedRuns("guided", "", Bounds(), steps=100)

@@ -5,10 +5,10 @@ from contextlib import nullcontext
 
 import pytest
 
-from model_check.kernel.deadline import Deadline
 from model_check.plan import execution
 from model_check.plan.execution import Workers, run_plan
 from model_check.plan.results import SearchFinding, SearchResult
+from model_check.support.deadline import Deadline
 from tests.support.plans import PLAIN, REACHED, Prepared
 
 BUDGET = 600

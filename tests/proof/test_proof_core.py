@@ -10,7 +10,6 @@ from functools import cache
 import pytest
 
 from model_check.cli.main import run
-from model_check.kernel.deadline import Deadline
 from model_check.proof.answer import proof_answer, theorem_answer
 from model_check.proof.core import case_proofs, goals, path_questions, paths, prove, refutation
 from model_check.proof.core.answer import core_answer
@@ -25,6 +24,7 @@ from model_check.proof.core.scope import cases_of
 from model_check.proof.core.side_cases import initial_cases
 from model_check.proof.core.subject import ProofSubject
 from model_check.proof.prove import ProofQuestion, ProofResult, discharge
+from model_check.support.deadline import Deadline
 from raft_ref import Config, ElectionTimeout, Entry, Event, Message, Role
 from raft_ref.features import FEATURES
 from raft_ref.schema import members_of

@@ -9,7 +9,6 @@ from dataclasses import replace
 import pytest
 
 from model_check.cli.main import run
-from model_check.kernel.deadline import Deadline
 from model_check.output.text import answer_text
 from model_check.proof import explanation, failure
 from model_check.proof.answer import proof_answer
@@ -19,6 +18,7 @@ from model_check.proof.core.models import StepInputs
 from model_check.proof.core.prove import CoreProof
 from model_check.proof.core.subject import ProofSubject
 from model_check.proof.prove import ProofQuestion, ProofResult
+from model_check.support.deadline import Deadline
 from raft_ref import Config, ElectionTimeout, NodeState, PersistentState
 from spec.proof.actions import ACTIONS
 from spec.proof.invariants import INVARIANTS

@@ -11,10 +11,10 @@ from unittest.mock import MagicMock, call
 
 import pytest
 
-from model_check.kernel.deadline import Deadline
 from model_check.proof import finite_models, prove, replay, solvers
 from model_check.proof.prove import STRATEGIES, ProofQuestion, ProofResult, discharge
 from model_check.proof.solvers import Attempt
+from model_check.support.deadline import Deadline
 from spec.proof.induction import Obligation
 from spec.proof.logic import formulas as f
 from spec.proof.logic.formulas import FALSE, TRUE, constant, expr_of, subexpressions

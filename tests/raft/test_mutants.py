@@ -14,12 +14,12 @@ from jsonschema import Draft202012Validator, ValidationError
 from docs.site.gallery import kept_page
 from model_check.cli import series
 from model_check.cli.main import run
+from model_check.pages.pages import found_page
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Means, Setup, check
 from model_check.raft.mutant_run import MutantRun, run_mutant
 from model_check.raft.mutants import MUTANTS, Mutant, catalogue
 from model_check.raft.mutants.mutant import mutant
-from model_check.web.pages.pages import found_page
 from raft_ref import NodeState, RequestVote, Term, election
 from raft_ref.events import Transition
 from spec import formats

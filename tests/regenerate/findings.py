@@ -1,4 +1,4 @@
-"""Records the run of a finding for the explorer: see `model_check.web.explorer.recordings`.
+"""Records the run of a finding for the explorer: see `model_check.explorer.recordings`.
 
     python -m tests.regenerate findings NAME [SCHEDULE]
 
@@ -17,18 +17,11 @@ from tempfile import TemporaryDirectory
 
 import msgspec
 
+from model_check.building.catalogue import choose
 from model_check.cli.schedule import read_schedule, schedule_path
 from model_check.encoding.messages import understood
-from model_check.findings.crashes import without_traceback
-from model_check.stepped.confirming.step import AdapterStep, step_in_outcome
-from model_check.stepped.exploring.learner import Learner
-from model_check.stepped.protocol.observed import AdapterReplay, ObservedState
-from model_check.stepped.protocol.schedule import Schedule, write_schedule
-from model_check.stepped.schedules.steps import TextSchedule
-from model_check.stepped.setup import AdapterSetup, schedule_of
-from model_check.targets.catalogue import choose
-from model_check.web.explorer.exports import replay_of
-from model_check.web.explorer.recordings import (
+from model_check.explorer.exports import replay_of
+from model_check.explorer.recordings import (
     DIRECTORY,
     FindingDisk,
     FindingRecord,
@@ -36,9 +29,16 @@ from model_check.web.explorer.recordings import (
     read_recording,
     setup_for,
 )
-from model_check.web.explorer.run import beginning, moves_for, take
-from model_check.web.explorer.schedules import on_adapter
-from model_check.web.explorer.subjects import adapter_subject
+from model_check.explorer.run import beginning, moves_for, take
+from model_check.explorer.schedules import on_adapter
+from model_check.explorer.subjects import adapter_subject
+from model_check.findings.crashes import without_traceback
+from model_check.stepped.confirming.step import AdapterStep, step_in_outcome
+from model_check.stepped.exploring.learner import Learner
+from model_check.stepped.protocol.observed import AdapterReplay, ObservedState
+from model_check.stepped.protocol.schedule import Schedule, write_schedule
+from model_check.stepped.schedules.steps import TextSchedule
+from model_check.stepped.setup import AdapterSetup, schedule_of
 from raft_ref import role_name
 from spec.monitor.profiles import PAPER, PROFILES, Profile, profile_named
 from tests.regenerate import Files, require_known

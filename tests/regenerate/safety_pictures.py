@@ -10,16 +10,16 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
-from model_check.web.explorer.answers import ExplorerPages
-from model_check.web.explorer.scenarios import SCENARIOS
-from model_check.web.explorer.stories import Story
-from model_check.web.pages.states import term_class
+from model_check.explorer.answers import ExplorerPages
+from model_check.explorer.scenarios import SCENARIOS
+from model_check.explorer.stories import Story
+from model_check.pages.states import term_class
 from raft_ref import Follower, Leader, NodeState
 from tests.regenerate import Files
 from tests.support.paths import ROOT
 
 FOLDER = ROOT / "docs/explanation/pictures"
-PALETTE = (ROOT / "model_check/web/pages/templates/style/palette.css").read_text("utf-8")
+PALETTE = (ROOT / "model_check/pages/templates/style/palette.css").read_text("utf-8")
 WIDTH, TOP, ROW, CELL, LOG = 330, 62, 34, 34, 132
 E = 2, 2
 """The index and the term of the entry that the page calls e."""

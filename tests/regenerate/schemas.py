@@ -40,6 +40,14 @@ from model_check.conform.report.single_search import CampaignReport, ExploredRep
 from model_check.conform.report.threads import ThreadedReport
 from model_check.core_check.report import CheckReport, ReplayReport
 from model_check.encoding.messages import ADAPTER_FIELDS, MESSAGE_FIELDS
+from model_check.histories.report import (
+    LinearizableReport,
+    MalformedHistoryReport,
+    NotLinearizableReport,
+    SeveralHistoriesReport,
+    UndecidedReport,
+)
+from model_check.lab.report import LabReport
 from model_check.linearizability.format import AnyOperationLine
 from model_check.liveness.report import (
     DeadEndsReport,
@@ -47,32 +55,13 @@ from model_check.liveness.report import (
     LivenessBugsReport,
     LivenessReport,
 )
+from model_check.maelstrom.report import MaelstromReport
 from model_check.mutants.report import MutantListReport, MutantsReport
 from model_check.output.report import ReportPart
 from model_check.plan.report import CorePlanReport
 from model_check.proof.core.report import ProveCoreReport, ProvePathsReport
 from model_check.proof.progress.report import ProveProgressReport
 from model_check.proof.report import ProveReport, SatisfiableReport
-from model_check.recorded.histories.report import (
-    LinearizableReport,
-    MalformedHistoryReport,
-    NotLinearizableReport,
-    SeveralHistoriesReport,
-    UndecidedReport,
-)
-from model_check.recorded.lab.report import LabReport
-from model_check.recorded.maelstrom.report import MaelstromReport
-from model_check.recorded.threaded.examples.saved import SavedRun
-from model_check.recorded.traces.native.lines import (
-    NAMED_REQUEST_FIELDS,
-    AnyTraceLine,
-    ElidedEntriesFields,
-    Header,
-    NamedSnapshotFields,
-)
-from model_check.recorded.traces.report import MalformedTraceReport, TraceReport
-from model_check.recorded.wire.format import WireRecord
-from model_check.recorded.wire.report import WireReport
 from model_check.rules.report import (
     DeviationsReport,
     MembershipReport,
@@ -87,6 +76,17 @@ from model_check.stepped.protocol.schedule import SchedulePart
 from model_check.stepped.vectors.format import VectorFile
 from model_check.stepped.vectors.paths import PathCaseFile
 from model_check.stepped.vectors.report import VectorsReport
+from model_check.trace.native.lines import (
+    NAMED_REQUEST_FIELDS,
+    AnyTraceLine,
+    ElidedEntriesFields,
+    Header,
+    NamedSnapshotFields,
+)
+from model_check.trace.report import MalformedTraceReport, TraceReport
+from model_check.wire.format import WireRecord
+from model_check.wire.report import WireReport
+from model_check.world.examples.saved import SavedRun
 from spec import formats
 from tests.regenerate import Files
 

@@ -15,17 +15,17 @@ from typing import TypeAlias
 
 import click
 
+from model_check.building.catalogue import Library, libraries
+from model_check.building.known_bugs import KnownBug, known_bugs_of
 from model_check.cli.help import command_helps
 from model_check.cli.main import cli
+from model_check.explorer.scenarios import SCENARIOS
 from model_check.findings.known import KnownKind
 from model_check.raft.bounds import Bounds
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.runs.stored import recorded_runs
 from model_check.rules.necessity import NECESSITY
 from model_check.stepped.vectors.bugs import bugs_within
-from model_check.targets.catalogue import Library, libraries
-from model_check.targets.known_bugs import KnownBug, known_bugs_of
-from model_check.web.explorer.scenarios import SCENARIOS
 from spec.properties import ALL_PROPERTIES
 from spec.rule_forms import Rule
 from spec.rules import FEATURE_RULES, SAFETY_RULES, TIMER_RULES

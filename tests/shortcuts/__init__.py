@@ -14,7 +14,7 @@ on *faulty* servers. Correct servers violate nothing, so they cannot show what a
 | `RunMonitor` records evidence only on demand | `test_rules` |
 | `MemoizedMonitor` caches its verdicts | `test_rules` |
 | a trace's properties are checked incrementally | `test_traces` |
-| a trace's routine steps pass by the rules | `test_traces`, `recorded.test_traces_routine` |
+| a trace's routine steps pass by the rules | `test_traces`, `trace.test_traces_routine` |
 
 Other shortcuts choose the runs that are checked, but judge none: an adapter's simulation, restoring
 a state by its fingerprint, and the reductions of the engine (``.ci/slow verdicts``).

@@ -8,9 +8,9 @@ import pytest
 
 from model_check.kernel.node import Outcome
 from model_check.raft.disk import DiskMonitor
-from model_check.runs.consequences.monitor import ConsequenceChecker
-from model_check.runs.run_checker import PropertyChecker
-from model_check.runs.servers import Checks
+from model_check.simulator.consequences.monitor import ConsequenceChecker
+from model_check.simulator.run_checker import PropertyChecker
+from model_check.simulator.servers import Checks
 from model_check.stepped.confirming.servers import AdapterMonitor
 from raft_ref import Entry, Log, PersistentState, Restart
 from raft_ref.disk import AsyncDisk

@@ -6,8 +6,8 @@ from random import Random
 
 import pytest
 
-from model_check.recorded.traces.belief import Belief
-from model_check.recorded.traces.cluster_properties import ClusterProperties
+from model_check.trace.belief import Belief
+from model_check.trace.cluster_properties import ClusterProperties
 from raft_ref import Entry, role_name
 from raft_ref.tracing import header
 from spec.observation.shared_log import Chains

@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from model_check.findings.settings import SettingValue
-from model_check.runs.against import nearby
+from model_check.simulator.against import nearby
 from raft_ref import AppendEntries, HeartbeatTimeout
 from tests.support.changed_servers import build, evidence_between, failing, gets, lazy, sending
 from tests.support.run_scripts import S1, S1_IS_ELECTED, S2, deliver, heartbeat, request

@@ -10,12 +10,12 @@ import pytest
 
 from model_check.findings.signature import Signature
 from model_check.findings.stall import Stall
-from model_check.kernel.deadline import Deadline
 from model_check.kernel.node import ExternalFailure
-from model_check.runs.against import comparison, similar
-from model_check.runs.against.comparison import BaseComparison
-from model_check.runs.against.inputs import InputReplay
-from model_check.runs.against.similar import FIRST_STEPS, NEARBY_STEPS, SimilarRuns
+from model_check.simulator.against import comparison, similar
+from model_check.simulator.against.comparison import BaseComparison
+from model_check.simulator.against.inputs import InputReplay
+from model_check.simulator.against.similar import FIRST_STEPS, NEARBY_STEPS, SimilarRuns
+from model_check.support.deadline import Deadline
 
 BREACH, CRASH = Signature("VOTE-ONCE", "a"), Signature("Totality", "panic")
 CONSEQUENCE, STUCK = Signature("ElectionSafety"), Signature("Progress", "no-leader")

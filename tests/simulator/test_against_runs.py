@@ -9,9 +9,9 @@ import pytest
 
 from model_check.findings.signature import Signature
 from model_check.findings.stall import Stall
-from model_check.runs.against import nearby, similar
-from model_check.runs.against.nearby import NearbySearch
-from model_check.runs.against.replay import (
+from model_check.simulator.against import nearby, similar
+from model_check.simulator.against.nearby import NearbySearch
+from model_check.simulator.against.replay import (
     Occurrence,
     TolerantReplay,
     _may_stand_for,
@@ -19,7 +19,7 @@ from model_check.runs.against.replay import (
     possible_event,
     violations_by,
 )
-from model_check.runs.run import RunMove
+from model_check.simulator.run import RunMove
 from raft_ref import (
     AppendEntries,
     AppendEntriesReply,

@@ -5,9 +5,9 @@ from dataclasses import replace
 import pytest
 
 from model_check.raft.bounds import ASYNC_DISK
-from model_check.runs.against.nearby import NearbySearch
-from model_check.runs.against.replay import Occurrence, TolerantReplay
-from model_check.runs.healing.phase import heal
+from model_check.simulator.against.nearby import NearbySearch
+from model_check.simulator.against.replay import Occurrence, TolerantReplay
+from model_check.simulator.healing.phase import heal
 from raft_ref import AppendEntries, Restart
 from raft_ref.disk import WriteCompleted
 from tests.simulator.test_healing_exact import ABANDONED, COMPACTED, refusing

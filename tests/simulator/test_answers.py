@@ -12,9 +12,9 @@ from model_check.explain.story import story
 from model_check.kernel.counterexample import replay
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
-from model_check.runs.consequences.dependence import BlamedBreaches
-from model_check.runs.healing.healed import Healed, RunHealer
-from model_check.runs.run import NEW_COMMAND, Run, RunMove
+from model_check.simulator.consequences.dependence import BlamedBreaches
+from model_check.simulator.healing.healed import Healed, RunHealer
+from model_check.simulator.run import NEW_COMMAND, Run, RunMove
 from model_check.stateful.machines import step_machine
 from model_check.stepped.protocol.replies import AnswerPart
 from model_check.stepped.servers.confirmation import confirmed

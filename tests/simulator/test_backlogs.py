@@ -10,10 +10,10 @@ import pytest
 from model_check.encoding.decoding import AdapterProtocolError
 from model_check.encoding.messages import RELAYED_READ, AdapterMessage
 from model_check.raft.situations import unmatched
-from model_check.runs.choosers import backlogs
-from model_check.runs.choosers.backlogs import BacklogEnvironment, environment_for
-from model_check.runs.choosers.environment import Environment
-from model_check.runs.run import Run
+from model_check.simulator.choosers import backlogs
+from model_check.simulator.choosers.backlogs import BacklogEnvironment, environment_for
+from model_check.simulator.choosers.environment import Environment
+from model_check.simulator.run import Run
 from model_check.stepped.protocol.observed import Arrival, observed_event
 from raft_ref import ElectionTimeout, Receive, Restart
 from raft_ref.disk import WriteCompleted

@@ -2,10 +2,10 @@
 
 import pytest
 
-from model_check.runs.consequences import causes
-from model_check.runs.consequences.causes import Blame
-from model_check.runs.consequences.dependence import earlier_corruption
-from model_check.runs.consequences.monitor import ConsequenceChecker
+from model_check.simulator.consequences import causes
+from model_check.simulator.consequences.causes import Blame
+from model_check.simulator.consequences.dependence import earlier_corruption
+from model_check.simulator.consequences.monitor import ConsequenceChecker
 from raft_ref import HeartbeatTimeout, Receive, Send
 from spec.monitor.run import RuleViolation
 from spec.property_forms import Step

@@ -9,7 +9,7 @@ from model_check.findings.signature import Signature
 from model_check.plan.grouping import BlamedViolations
 from model_check.plan.results import SearchFinding
 from model_check.raft.monitored import core_steps
-from model_check.runs.consequences.causes import all_causes, rules_to_blame
+from model_check.simulator.consequences.causes import all_causes, rules_to_blame
 from raft_ref import AppendEntries, HeartbeatTimeout, RequestVoteReply
 from tests.simulator.test_blame import breach
 from tests.support.changed_servers import build, gets, sending

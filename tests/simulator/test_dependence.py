@@ -17,13 +17,13 @@ from model_check.raft.monitored import core_steps
 from model_check.raft.mutants.catalogue import ALL_MUTANTS
 from model_check.raft.runs.replays import run_of_mutant
 from model_check.rules.necessity import NECESSITY
-from model_check.runs.consequences import repaired_run
-from model_check.runs.consequences.dependence import (
+from model_check.simulator.consequences import repaired_run
+from model_check.simulator.consequences.dependence import (
     SECONDARY_RULES,
     blamed_breaches,
     needed_breaches,
 )
-from model_check.runs.consequences.repaired_run import RecordedRun, RepairedRun
+from model_check.simulator.consequences.repaired_run import RecordedRun, RepairedRun
 from model_check.stepped.confirming.finding import ReplayedViolation
 from raft_ref import (
     AppendEntries,

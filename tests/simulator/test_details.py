@@ -2,7 +2,7 @@
 
 import pytest
 
-from model_check.runs.details import of_backlogs
+from model_check.simulator.details import of_backlogs
 from raft_ref import Entry, Log, PersistentState
 from raft_ref.disk import AsyncDisk, Write
 from spec.observation.extensions.disk import ReportedState

@@ -2,8 +2,8 @@
 
 import pytest
 
-from model_check.runs.choosers.disks import is_torn
-from model_check.runs.guided.disks import DiskSearch
+from model_check.simulator.choosers.disks import is_torn
+from model_check.simulator.guided.disks import DiskSearch
 from raft_ref import Entry, Log, Restart
 from raft_ref.types import PersistentState
 from spec.observation.extensions.disk import disk_of

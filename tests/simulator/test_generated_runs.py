@@ -15,7 +15,7 @@ from model_check.kernel.counterexample import replay
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.system import RaftNode
-from model_check.runs.choosers.phases.kinds import RandomKind
+from model_check.simulator.choosers.phases.kinds import RandomKind
 from spec.properties import RaftStep
 from spec.property_forms import Step
 from tests.support.seeded_runs import random_runs

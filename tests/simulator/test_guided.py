@@ -16,15 +16,15 @@ from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.situations import Situation, situation_of, state_class_of
-from model_check.runs.choosers.environment import RARE, Environment
-from model_check.runs.choosers.rates import draw_rates
-from model_check.runs.choosers.requests import random_event
-from model_check.runs.core import MEMBERSHIP, CoreServers, Swarm, bounds_with
-from model_check.runs.guided.search import MOST_IDLE, GuidedSearch
-from model_check.runs.rarity import Rarity
-from model_check.runs.run import Run, RunMove
-from model_check.runs.servers import Servers
-from model_check.runs.shorten import shortened
+from model_check.simulator.choosers.environment import RARE, Environment
+from model_check.simulator.choosers.rates import draw_rates
+from model_check.simulator.choosers.requests import random_event
+from model_check.simulator.core import MEMBERSHIP, CoreServers, Swarm, bounds_with
+from model_check.simulator.guided.search import MOST_IDLE, GuidedSearch
+from model_check.simulator.rarity import Rarity
+from model_check.simulator.run import Run, RunMove
+from model_check.simulator.servers import Servers
+from model_check.simulator.shorten import shortened
 from model_check.stepped.protocol.cluster import Adapter, Cluster
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.servers.adapter import AdapterServers
@@ -414,9 +414,9 @@ def test_a_shortcut_is_the_shortest_way_that_was_seen():
 @pytest.mark.expensive
 @pytest.mark.parametrize(("small_steps", "has_burst"), [(0, True), (10**6, False)])
 def test_later_runs_draw_the_size_of_a_burst(small_steps, has_burst, monkeypatch):
-    monkeypatch.setattr("model_check.runs.guided.search.SMALL_STEPS", small_steps)
-    monkeypatch.setattr("model_check.runs.guided.search.BURST_SHARE", 1)
-    monkeypatch.setattr("model_check.runs.guided.search.draw_size", lambda *_: 65)
+    monkeypatch.setattr("model_check.simulator.guided.search.SMALL_STEPS", small_steps)
+    monkeypatch.setattr("model_check.simulator.guided.search.BURST_SHARE", 1)
+    monkeypatch.setattr("model_check.simulator.guided.search.draw_size", lambda *_: 65)
     search = GuidedSearch(core(()), "0")
     assert search.violating_run(700) is None
     assert (search.coverage.extent.longest_log >= 65) == has_burst

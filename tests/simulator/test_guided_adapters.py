@@ -7,8 +7,8 @@ from contextlib import closing
 import pytest
 
 from model_check.encoding.cache import BoundedCache
-from model_check.runs.guided import search
-from model_check.runs.shorten import shortened
+from model_check.simulator.guided import search
+from model_check.simulator.shorten import shortened
 from model_check.stepped.protocol import reported_state
 from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.servers.confirmation import confirmed

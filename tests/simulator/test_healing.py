@@ -20,7 +20,6 @@ from model_check.explain.runs import run_steps
 from model_check.explain.stalls import _describe_last_loss
 from model_check.kernel.actions import Deliver, Occur
 from model_check.kernel.counterexample import Moment
-from model_check.kernel.deadline import Deadline
 from model_check.kernel.node import Outcome
 from model_check.plan.core import CoreSubject
 from model_check.plan.features import ALL_FEATURES
@@ -28,14 +27,14 @@ from model_check.plan.plan import SEARCHES
 from model_check.plan.search import RandomRuns
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
-from model_check.runs.guided.search import GuidedSearch
-from model_check.runs.healing import exemptions
-from model_check.runs.healing.healer import PhaseHealer
-from model_check.runs.healing.limits import PERIODS
-from model_check.runs.healing.phase import heal, lacking
-from model_check.runs.healing.replay import replay_healed
-from model_check.runs.run import RunMove
-from model_check.runs.shorten import shortened
+from model_check.simulator.guided.search import GuidedSearch
+from model_check.simulator.healing import exemptions
+from model_check.simulator.healing.healer import PhaseHealer
+from model_check.simulator.healing.limits import PERIODS
+from model_check.simulator.healing.phase import heal, lacking
+from model_check.simulator.healing.replay import replay_healed
+from model_check.simulator.run import RunMove
+from model_check.simulator.shorten import shortened
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.core import COMMAND
 from model_check.stepped.protocol.schedule import parse_schedule, write_schedule
@@ -44,6 +43,7 @@ from model_check.stepped.schedules.parser import ScheduleError, parse_text_sched
 from model_check.stepped.schedules.writer import core_schedule_text
 from model_check.stepped.servers.confirmation import confirmed
 from model_check.stepped.setup import AdapterSetup, schedule_of
+from model_check.support.deadline import Deadline
 from raft_ref import (
     AppendEntries,
     Compact,
@@ -363,7 +363,7 @@ def test_each_form_of_a_finding_keeps_its_workload(finding, adapter):
     stored = report(replace(finding, exploration=exploration))
     Path("report.json").write_bytes(msgspec.json.encode(stored))
     for replay in ("schedule run.txt", "schedule report.json", "check replay report.json"):
-        with patch("model_check.runs.healing.phase.PhaseHealer", wraps=PhaseHealer) as healer:
+        with patch("model_check.simulator.healing.phase.PhaseHealer", wraps=PhaseHealer) as healer:
             assert command(replay.split()) == 1
         assert {call.args[2] for call in healer.call_args_list} == {workload}
 

@@ -10,14 +10,14 @@ from model_check.plan.core import CoreSubject
 from model_check.plan.plan import SEARCHES
 from model_check.plan.results import SearchResult
 from model_check.plan.verdict import PlanResult
-from model_check.runs.consequences.cause_names import CauseNames
-from model_check.runs.guided.continuing import ContinuingSearch
-from model_check.runs.guided.search import GuidedSearch, SearchCoverage
-from model_check.runs.healing import exemptions
-from model_check.runs.healing.healed import Healed
-from model_check.runs.healing.phase import heal
-from model_check.runs.run import RunMove
-from model_check.runs.servers import Stepped
+from model_check.simulator.consequences.cause_names import CauseNames
+from model_check.simulator.guided.continuing import ContinuingSearch
+from model_check.simulator.guided.search import GuidedSearch, SearchCoverage
+from model_check.simulator.healing import exemptions
+from model_check.simulator.healing.healed import Healed
+from model_check.simulator.healing.phase import heal
+from model_check.simulator.run import RunMove
+from model_check.simulator.servers import Stepped
 from raft_ref import (
     Candidate,
     Compact,

@@ -9,12 +9,12 @@ import pytest
 
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
-from model_check.runs.core import CoreServers, Swarm
-from model_check.runs.healing import limits
-from model_check.runs.healing.exemptions import STILL_CATCHING_UP
-from model_check.runs.healing.healer import LOGS_GROW
-from model_check.runs.healing.phase import heal
-from model_check.runs.stabilize import deliveries
+from model_check.simulator.core import CoreServers, Swarm
+from model_check.simulator.healing import limits
+from model_check.simulator.healing.exemptions import STILL_CATCHING_UP
+from model_check.simulator.healing.healer import LOGS_GROW
+from model_check.simulator.healing.phase import heal
+from model_check.simulator.stabilize import deliveries
 from raft_ref import ElectionTimeout
 from tests.support import unending
 from tests.support.healing_runs import ALL, COMMAND_1, NO_RETRY, SLOW, played

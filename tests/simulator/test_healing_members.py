@@ -2,7 +2,7 @@
 
 import pytest
 
-from model_check.runs.healing.phase import heal
+from model_check.simulator.healing.phase import heal
 from raft_ref import ElectionTimeout
 from tests.support.healing_runs import ALL, change, led
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from model_check.runs.healing import exemptions
-from model_check.runs.healing.phase import heal
+from model_check.simulator.healing import exemptions
+from model_check.simulator.healing.phase import heal
 from raft_ref import Compact
 from tests.support.healing_runs import ALL, START, change, played
 from tests.support.simulated_servers import core

@@ -6,14 +6,14 @@ from types import SimpleNamespace as Fake
 import pytest
 
 from model_check.findings.stall import Stall, StuckRead
-from model_check.runs.healing import exemptions
-from model_check.runs.healing.cluster import RunningCluster
-from model_check.runs.healing.contacts import LeaderContacts
-from model_check.runs.healing.finding import with_stall
-from model_check.runs.healing.limits import LARGE, OWN_ENTRIES, PERIODS, RecoveryLimits
-from model_check.runs.healing.symptoms import symptom_of
-from model_check.runs.healing.unmet import UnmetGoal
-from model_check.runs.run import RunMove, delivery_of, loss_of
+from model_check.simulator.healing import exemptions
+from model_check.simulator.healing.cluster import RunningCluster
+from model_check.simulator.healing.contacts import LeaderContacts
+from model_check.simulator.healing.finding import with_stall
+from model_check.simulator.healing.limits import LARGE, OWN_ENTRIES, PERIODS, RecoveryLimits
+from model_check.simulator.healing.symptoms import symptom_of
+from model_check.simulator.healing.unmet import UnmetGoal
+from model_check.simulator.run import RunMove, delivery_of, loss_of
 from raft_ref import (
     Apply,
     ClientRequest,

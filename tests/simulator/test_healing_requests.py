@@ -4,11 +4,11 @@ from dataclasses import replace
 
 import pytest
 
-from model_check.runs.healing.changes import ChangeGoals
-from model_check.runs.healing.cluster import RunningCluster
-from model_check.runs.healing.goals import Goals, workloads
-from model_check.runs.healing.reads import ReadGoals
-from model_check.runs.healing.transfers import TransferGoal
+from model_check.simulator.healing.changes import ChangeGoals
+from model_check.simulator.healing.cluster import RunningCluster
+from model_check.simulator.healing.goals import Goals, workloads
+from model_check.simulator.healing.reads import ReadGoals
+from model_check.simulator.healing.transfers import TransferGoal
 from raft_ref import (
     Apply,
     ChangeRequest,

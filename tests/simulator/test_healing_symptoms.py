@@ -2,8 +2,8 @@
 
 import pytest
 
-from model_check.runs.healing.cluster import RunningCluster
-from model_check.runs.healing.symptoms import _of_election
+from model_check.simulator.healing.cluster import RunningCluster
+from model_check.simulator.healing.symptoms import _of_election
 from raft_ref import Members, PreVote, PreVoteReply
 from tests.support.healing_runs import led
 

@@ -11,21 +11,21 @@ from model_check.explain.runs import as_mermaid, run_steps
 from model_check.explain.story import story
 from model_check.kernel.actions import Deliver, Occur
 from model_check.kernel.counterexample import replay
-from model_check.kernel.deadline import Deadline
 from model_check.plan.core import CoreSubject
 from model_check.plan.features import ALL_FEATURES
 from model_check.plan.plan import plan_of
 from model_check.plan.search import LargeRuns, strata_of
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
-from model_check.runs import removal_orders, shorten
-from model_check.runs.choosers import loads
-from model_check.runs.choosers.sizes import draw_size
-from model_check.runs.core import CoreServers, Swarm
-from model_check.runs.guided.large import Stratum
-from model_check.runs.guided.search import GuidedSearch
+from model_check.simulator import removal_orders, shorten
+from model_check.simulator.choosers import loads
+from model_check.simulator.choosers.sizes import draw_size
+from model_check.simulator.core import CoreServers, Swarm
+from model_check.simulator.guided.large import Stratum
+from model_check.simulator.guided.search import GuidedSearch
 from model_check.stepped.schedules.parser import ScheduleError, parse_text_schedule
 from model_check.stepped.schedules.writer import core_schedule_text
+from model_check.support.deadline import Deadline
 from raft_ref import ClientRequest, ElectionTimeout, ReadRequest, commit, replication
 
 

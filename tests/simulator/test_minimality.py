@@ -9,22 +9,22 @@ from dataclasses import replace
 import pytest
 
 from model_check.kernel.actions import Occur
-from model_check.kernel.deadline import Deadline
 from model_check.kernel.shortening import in_sweeps, omitting, shorten
 from model_check.raft.runs.stored import recorded_runs
-from model_check.runs import removal_orders
-from model_check.runs import shorten as shortening
-from model_check.runs.guided.search import GuidedSearch
-from model_check.runs.healing.phase import heal
-from model_check.runs.move_removal import MoveRemoval
-from model_check.runs.run import Run
-from model_check.runs.shorten import shortened_within
+from model_check.simulator import removal_orders
+from model_check.simulator import shorten as shortening
+from model_check.simulator.guided.search import GuidedSearch
+from model_check.simulator.healing.phase import heal
+from model_check.simulator.move_removal import MoveRemoval
+from model_check.simulator.run import Run
+from model_check.simulator.shorten import shortened_within
 from model_check.stepped.play.player import Player
 from model_check.stepped.play.shortening import confirmed_finding
 from model_check.stepped.schedules.healing import replay_healed_schedule
 from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.servers.confirmation import confirmed
 from model_check.stepped.setup import schedule_of
+from model_check.support.deadline import Deadline
 from raft_ref import ContactLost, ElectionTimeout, LeaseExpired, Restart
 from tests.support.conversations import conversations, setup_of
 from tests.support.healing_runs import LOST_ENTRY, NO_RETRY, START, opaque, played

@@ -10,19 +10,22 @@ import pytest
 
 from model_check.core_check.report import parse_report, report
 from model_check.explain.pytest_file import as_pytest
+from model_check.explorer.address import RunAddress, cluster_of, parse_address
+from model_check.explorer.answers import ExplorerPages
+from model_check.explorer.schedules import on_core
 from model_check.kernel.counterexample import replay
 from model_check.output.report import as_json
 from model_check.plan.core import CoreSubject
 from model_check.raft.age import ClusterAge, age_of, aged
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
-from model_check.runs.ages import BOUNDARIES, FARTHEST, crossings, distance, draw_age
-from model_check.runs.core import CoreServers, Swarm
-from model_check.runs.guided.search import GuidedSearch
-from model_check.runs.healing.phase import heal
-from model_check.runs.run import Run
-from model_check.runs.shorten import shortened
-from model_check.runs.stabilize import stabilizing, take_moves
+from model_check.simulator.ages import BOUNDARIES, FARTHEST, crossings, distance, draw_age
+from model_check.simulator.core import CoreServers, Swarm
+from model_check.simulator.guided.search import GuidedSearch
+from model_check.simulator.healing.phase import heal
+from model_check.simulator.run import Run
+from model_check.simulator.shorten import shortened
+from model_check.simulator.stabilize import stabilizing, take_moves
 from model_check.stepped.confirming.signatures import signatures_of
 from model_check.stepped.protocol.old_start import AgeRefused
 from model_check.stepped.protocol.schedule import parse_schedule, write_schedule
@@ -32,9 +35,6 @@ from model_check.stepped.schedules.writer import schedule_text
 from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.servers.confirmation import confirmed
 from model_check.stepped.setup import schedule_of
-from model_check.web.explorer.address import RunAddress, cluster_of, parse_address
-from model_check.web.explorer.answers import ExplorerPages
-from model_check.web.explorer.schedules import on_core
 from raft_ref import (
     ClientRequest,
     Compact,

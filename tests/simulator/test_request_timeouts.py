@@ -11,15 +11,15 @@ from model_check.liveness.adapter import TimedAdapter
 from model_check.liveness.assumptions import Assumptions
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
-from model_check.runs.goals import GoalDriver
-from model_check.runs.guided.search import GuidedSearch
-from model_check.runs.healing.cluster import RunningCluster
-from model_check.runs.healing.exemptions import UNKNOWN_KINDS
-from model_check.runs.healing.goals import NO_LEADER
-from model_check.runs.healing.phase import heal
-from model_check.runs.healing.symptoms import symptom_of
-from model_check.runs.run import Run, RunMove
-from model_check.runs.stabilize import Stabilized, retrying, stabilize, take_moves
+from model_check.simulator.goals import GoalDriver
+from model_check.simulator.guided.search import GuidedSearch
+from model_check.simulator.healing.cluster import RunningCluster
+from model_check.simulator.healing.exemptions import UNKNOWN_KINDS
+from model_check.simulator.healing.goals import NO_LEADER
+from model_check.simulator.healing.phase import heal
+from model_check.simulator.healing.symptoms import symptom_of
+from model_check.simulator.run import Run, RunMove
+from model_check.simulator.stabilize import Stabilized, retrying, stabilize, take_moves
 from model_check.stepped.exploring.learner import Learner
 from model_check.stepped.exploring.learnt_node import LearntNode
 from model_check.stepped.play.campaign import run_campaign

@@ -5,8 +5,8 @@ from types import SimpleNamespace as Fake
 
 import pytest
 
-from model_check.runs.consequences.monitor import Committed, Vote
-from model_check.runs.consequences.risk import RiskEstimator, RiskScores
+from model_check.simulator.consequences.monitor import Committed, Vote
+from model_check.simulator.consequences.risk import RiskEstimator, RiskScores
 from raft_ref import Log
 from tests.support.given_runs import configuration, on_link, run_in, sent, unwritten
 from tests.support.observed_steps import (

@@ -1,6 +1,6 @@
 """The last runs of a guided search have contested elections."""
 
-from model_check.runs.guided import search
+from model_check.simulator.guided import search
 from tests.support.simulated_servers import core
 
 

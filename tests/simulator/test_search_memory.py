@@ -5,7 +5,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from model_check.runs.guided import continuing
+from model_check.simulator.guided import continuing
 from model_check.stepped.servers.adapter import AdapterServers
 from tests.support.conversations import setup_of
 

@@ -29,11 +29,11 @@ from model_check.proof.core.subject import ProofSubject
 from model_check.raft.bounds import Bounds
 from model_check.raft.disk import with_disks
 from model_check.raft.system import RaftNode
-from model_check.runs.choosers.phases.kinds import RandomKind, SeededRun
-from model_check.runs.core import bounds_with
-from model_check.runs.guided.search import GuidedSearch
-from model_check.runs.run import Run
-from model_check.runs.stabilize import take_moves
+from model_check.simulator.choosers.phases.kinds import RandomKind, SeededRun
+from model_check.simulator.core import bounds_with
+from model_check.simulator.guided.search import GuidedSearch
+from model_check.simulator.run import Run
+from model_check.simulator.stabilize import take_moves
 from model_check.stateful.rules import TIMERS
 from model_check.stepped.exploring.learner import Learner
 from model_check.stepped.exploring.learnt_node import LearntNode

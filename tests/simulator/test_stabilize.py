@@ -1,4 +1,4 @@
-"""The loop of `model_check.runs.stabilize`, and the links and observers of its run."""
+"""The loop of `model_check.simulator.stabilize`, and the links and observers of its run."""
 
 from __future__ import annotations
 
@@ -6,10 +6,10 @@ from random import Random
 
 import pytest
 
-from model_check.runs.links import RunLinks, SentMessage
-from model_check.runs.run import Run, RunMove
-from model_check.runs.situation_observer import SituationObserver
-from model_check.runs.stabilize import Stabilized, stabilize, stabilizing, take_moves
+from model_check.simulator.links import RunLinks, SentMessage
+from model_check.simulator.run import Run, RunMove
+from model_check.simulator.situation_observer import SituationObserver
+from model_check.simulator.stabilize import Stabilized, stabilize, stabilizing, take_moves
 from raft_ref import ElectionTimeout, Leader, Restart
 from tests.support.simulated_servers import core
 

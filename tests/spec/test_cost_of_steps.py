@@ -18,9 +18,9 @@ import pytest
 import raft_ref
 from model_check.raft.bounds import ASYNC_DISK, Bounds
 from model_check.raft.check import Setup
-from model_check.runs.core import CoreServers, Swarm
-from model_check.runs.run import NEW_COMMAND, Run, RunMove
-from model_check.runs.situation_observer import SituationObserver
+from model_check.simulator.core import CoreServers, Swarm
+from model_check.simulator.run import NEW_COMMAND, Run, RunMove
+from model_check.simulator.situation_observer import SituationObserver
 from raft_ref import (
     Compact,
     ElectionTimeout,

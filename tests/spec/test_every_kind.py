@@ -19,10 +19,10 @@ import pytest
 
 from model_check.raft.bounds import Bounds
 from model_check.raft.system import RaftNode
-from model_check.recorded.traces.describe import describe_observed_message
-from model_check.recorded.traces.lookahead import end_of
-from model_check.recorded.traces.steps import term_of
 from model_check.stepped.describe import describe_event, describe_output
+from model_check.trace.describe import describe_observed_message
+from model_check.trace.lookahead import end_of
+from model_check.trace.steps import term_of
 from raft_ref import (
     AppendEntriesReply,
     HeartbeatTimeout,

@@ -9,7 +9,7 @@ import pytest
 
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
-from model_check.runs.run import Run, RunMove
+from model_check.simulator.run import Run, RunMove
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.core import COMMAND
 from model_check.stepped.schedules.writer import schedule_text

@@ -15,7 +15,7 @@ import pytest
 from model_check.encoding.decoding import AdapterProtocolError
 from model_check.raft.bounds import Bounds, following
 from model_check.raft.check import Setup, check
-from model_check.runs.configurations import change_towards, is_requestable, random_members
+from model_check.simulator.configurations import change_towards, is_requestable, random_members
 from model_check.stepped.exploring.exploration import conform
 from model_check.stepped.exploring.replay import replay_schedule
 from model_check.stepped.exploring.table import Table

@@ -15,13 +15,13 @@ from model_check.bench.searches.comparison import compare_trials
 from model_check.bench.searches.targets import BenchTarget, credited_bug, is_drawn, select_targets
 from model_check.bench.searches.text import conclusions
 from model_check.bench.searches.trial import SearchTrial, TrialResult
+from model_check.building.known_bugs import KnownBug
 from model_check.cli import bench_searches
 from model_check.cli.main import run
 from model_check.findings.signature import Signature
-from model_check.runs.guided.continuing import ContinuingSearch
+from model_check.simulator.guided.continuing import ContinuingSearch
 from model_check.stepped.protocol.settings import SettingPart
 from model_check.stepped.servers.adapter import AdapterServers
-from model_check.targets.known_bugs import KnownBug
 from spec import formats
 from spec.rules import RULES_BY_ID
 from tests.support.conversations import setup_of

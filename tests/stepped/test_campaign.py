@@ -16,7 +16,6 @@ from model_check.cli.sinks import Sinks
 from model_check.conform.stepped import outcome_of_search
 from model_check.kernel.actions import Deliver, Occur
 from model_check.kernel.counterexample import replay
-from model_check.kernel.deadline import Deadline
 from model_check.kernel.monitor import Violation
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
@@ -26,7 +25,7 @@ from model_check.raft.mutants import MUTANTS
 from model_check.raft.mutants.catalogue import harmful_mutants
 from model_check.raft.runs.stored import recorded_runs
 from model_check.raft.system import RaftAction, RaftNode
-from model_check.runs.choosers.phases.walks import WalkChooser
+from model_check.simulator.choosers.phases.walks import WalkChooser
 from model_check.stepped.confirming.finding import ReplayedViolation
 from model_check.stepped.play.campaign import run_campaign
 from model_check.stepped.play.player import Player
@@ -35,6 +34,7 @@ from model_check.stepped.play.shortening import confirmed_finding
 from model_check.stepped.play.similarity import most_similar
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.vectors.bugs import BUGS
+from model_check.support.deadline import Deadline
 from raft_ref import AppendEntries, ElectionTimeout, Entry, RequestVoteReply
 from spec.monitor.profiles import PAPER
 from spec.monitor.run import rule_violations

@@ -9,7 +9,6 @@ from itertools import product
 import pytest
 
 from model_check.kernel.actions import Occur
-from model_check.kernel.deadline import Deadline, OutOfTime
 from model_check.kernel.explore import UNLIMITED, Exploration
 from model_check.kernel.monitor import TOTALITY, Violation
 from model_check.kernel.node import Outcome
@@ -32,6 +31,7 @@ from model_check.stepped.exploring.witness import find_witness
 from model_check.stepped.protocol.observed import AdapterSend
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.setup import schedule_of
+from model_check.support.deadline import Deadline, OutOfTime
 from raft_ref import ElectionTimeout, Restart
 from spec.monitor.checker import RuleChecker
 from spec.rules import RULES_BY_ID

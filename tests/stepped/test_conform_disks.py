@@ -14,7 +14,7 @@ from model_check.encoding.messages import AdapterMessage, understood
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup, check
 from model_check.raft.mutants import MUTANTS
-from model_check.runs.choosers.phases.kinds import SeededRun
+from model_check.simulator.choosers.phases.kinds import SeededRun
 from model_check.stepped.confirming.step import AdapterStep, in_core_terms, outcome_of
 from model_check.stepped.exploring.exploration import conform
 from model_check.stepped.play.player import Player

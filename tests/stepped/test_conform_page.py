@@ -291,7 +291,7 @@ def test_a_page_that_cannot_be_written_in_the_end_is_reported(
     def fail(*_: object) -> None:
         raise OSError(28, "No space left on device")
 
-    monkeypatch.setattr("model_check.web.pages.answer.write_answer", fail)
+    monkeypatch.setattr("model_check.pages.answer.write_answer", fail)
     page = tmp_path / "page.html"
     assert run(["conform", *PLAYED, "--html", str(page), "--", *MISBEHAVING, "not-json"]) == 3
     assert f"cannot write {page}: No space left" in capsys.readouterr().err

@@ -6,10 +6,10 @@ from collections.abc import Callable
 
 import pytest
 
-from model_check.kernel.deadline import Deadline, OutOfTime
 from model_check.raft.bounds import Bounds
 from model_check.raft.cover import cover
 from model_check.raft.system import RaftNode
+from model_check.support.deadline import Deadline, OutOfTime
 
 BOUNDS = Bounds(servers=2, values=1, only_timeout=(1,))
 

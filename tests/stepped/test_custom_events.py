@@ -13,13 +13,19 @@ import pytest
 
 from model_check.cli.main import run as command
 from model_check.encoding.decoding import AdapterProtocolError
+from model_check.explorer.address import ClusterAddress
+from model_check.explorer.answers import ExplorerPages
+from model_check.explorer.moves import move_of, parse_moves
+from model_check.explorer.recordings import setup_for
+from model_check.explorer.schedules import on_adapter
+from model_check.explorer.subjects import adapter_subject
 from model_check.findings.signature import Signature
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
-from model_check.runs.choosers.custom import CustomEventMixer
-from model_check.runs.guided.continuing import ContinuingSearch
-from model_check.runs.run import Run
-from model_check.runs.shorten import shortened
+from model_check.simulator.choosers.custom import CustomEventMixer
+from model_check.simulator.guided.continuing import ContinuingSearch
+from model_check.simulator.run import Run
+from model_check.simulator.shorten import shortened
 from model_check.stepped.exploring.learner import Learner
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.custom import BrokenPromisePart, ListedEventPart
@@ -37,12 +43,6 @@ from model_check.stepped.self_test.checks import self_test
 from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.servers.confirmation import confirmed
 from model_check.stepped.setup import AdapterSetup, schedule_of
-from model_check.web.explorer.address import ClusterAddress
-from model_check.web.explorer.answers import ExplorerPages
-from model_check.web.explorer.moves import move_of, parse_moves
-from model_check.web.explorer.recordings import setup_for
-from model_check.web.explorer.schedules import on_adapter
-from model_check.web.explorer.subjects import adapter_subject
 from spec.monitor.profiles import PAPER
 from tests.support.custom_adapter import COMMAND, EVENTS, PROMISES
 from tests.support.schedules import played
@@ -168,7 +168,7 @@ def test_played_runs_and_explorations_report_a_promise(words, capsys):
 
 def test_the_first_line_names_a_broken_promise(capsys, monkeypatch, tmp_path):
     monkeypatch.delenv("RAFT_REF_VERBOSE")
-    monkeypatch.setattr("model_check.kernel.user_cache.user_cache", lambda: tmp_path)
+    monkeypatch.setattr("model_check.support.user_cache.user_cache", lambda: tmp_path)
     words = "conform play --schedules mutants --workers 1 --option bugs=silent,cold --"
     assert command([*words.split(), *COMMAND]) == 1
     assert capsys.readouterr().out.startswith("violates: the promise ")

@@ -8,11 +8,11 @@ from operator import ne
 
 import pytest
 
-from model_check.recorded.traces import describe as of_traces
-from model_check.recorded.traces.belief import Belief
-from model_check.recorded.traces.steps import LogBase, LogChange, ObservedFields
 from model_check.stepped import describe
 from model_check.stepped.state_changes import changes
+from model_check.trace import describe as of_traces
+from model_check.trace.belief import Belief
+from model_check.trace.steps import LogBase, LogChange, ObservedFields
 from raft_ref import Entry, Receive, ResetElectionTimer, Restore
 from spec.observation.shared_log import Chains
 from tests.support.arbitrary_steps import CONFIGURATIONS

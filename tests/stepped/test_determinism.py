@@ -15,16 +15,15 @@ import pytest
 from model_check.cli.main import run
 from model_check.conform.answer.stepped.plan import plan_summary
 from model_check.kernel.actions import Occur
-from model_check.kernel.deadline import Deadline
 from model_check.plan.adapter import results as adapter_results
 from model_check.plan.adapter.subject import adapter_subject
 from model_check.plan.consequences import with_consequences
 from model_check.plan.execution import Workers, run_plan
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Means
-from model_check.runs.consequences.search import ConsequenceSearch
-from model_check.runs.run import Run
-from model_check.runs.shorten import shortened
+from model_check.simulator.consequences.search import ConsequenceSearch
+from model_check.simulator.run import Run
+from model_check.simulator.shorten import shortened
 from model_check.stepped.confirming.determinism import (
     NotDeterministic,
     NotRepeated,
@@ -40,6 +39,7 @@ from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.servers.adapter import AdapterServers, MemoizedServers
 from model_check.stepped.servers.confirmation import confirmed
 from model_check.stepped.simulation.replay import replayed_moves
+from model_check.support.deadline import Deadline
 from raft_ref import ElectionTimeout, Restart
 from tests.support.answers import replay_in
 from tests.support.conversations import setup_of

@@ -6,7 +6,6 @@ from types import SimpleNamespace as Fake
 
 import pytest
 
-from model_check.kernel.deadline import Deadline
 from model_check.kernel.means import Means
 from model_check.raft.bounds import Bounds
 from model_check.stepped.confirming.fallbacks import with_fallbacks
@@ -15,6 +14,7 @@ from model_check.stepped.exploring import exploration
 from model_check.stepped.exploring.escalation import escalation
 from model_check.stepped.play import campaign
 from model_check.stepped.play.selection import RunSelection
+from model_check.support.deadline import Deadline
 from spec.monitor.fallbacks import FALLBACKS
 from spec.rules import RULES_BY_ID
 from tests.support.conversations import setup_of

@@ -9,7 +9,7 @@ import pytest
 from model_check.cli.main import run
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
-from model_check.runs.run import Run, RunMove, delivery_of
+from model_check.simulator.run import Run, RunMove, delivery_of
 from model_check.stepped.exploring.exploration import conform
 from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.servers.confirmation import confirmed

@@ -14,7 +14,6 @@ import pytest
 from model_check.encoding.messages import AdapterMessage
 from model_check.kernel.actions import Deliver, Occur
 from model_check.kernel.counterexample import Moment
-from model_check.kernel.deadline import Deadline, OutOfTime
 from model_check.kernel.node import Outcome
 from model_check.liveness.adapter import TimedAdapter
 from model_check.raft.bounds import Bounds
@@ -31,6 +30,7 @@ from model_check.stepped.protocol.observed import (
 )
 from model_check.stepped.protocol.replies import EventReply
 from model_check.stepped.protocol.states import ReadProgress
+from model_check.support.deadline import Deadline, OutOfTime
 from raft_ref import (
     Compact,
     ElectionTimeout,

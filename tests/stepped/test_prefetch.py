@@ -5,8 +5,8 @@ from dataclasses import replace
 
 import pytest
 
-from model_check.runs.run import Run, RunMove
-from model_check.runs.stabilize import stabilize
+from model_check.simulator.run import Run, RunMove
+from model_check.simulator.stabilize import stabilize
 from model_check.stepped.confirming.confirm import confirm
 from model_check.stepped.confirming.live_servers import LiveServers
 from model_check.stepped.confirming.recheck import recheck

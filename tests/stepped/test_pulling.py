@@ -8,6 +8,7 @@ import pytest
 from model_check.encoding.decoding import AdapterProtocolError
 from model_check.encoding.messages import AdapterMessage, understood
 from model_check.explain.clauses import send_clause
+from model_check.pages.captions import kind_of
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.stepped.describe import describe_message
@@ -17,7 +18,6 @@ from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.observed import Arrival, ObservedState, observed_event
 from model_check.stepped.schedules.writer import schedule_text
 from model_check.stepped.setup import AdapterSetup
-from model_check.web.pages.captions import kind_of
 from tests.support import pulling_adapter
 from tests.support.schedules import played
 

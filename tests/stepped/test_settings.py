@@ -13,13 +13,12 @@ import pytest
 
 from model_check.cli.main import run as raft_ref
 from model_check.findings.settings import settings_phrase
-from model_check.kernel.deadline import Deadline
 from model_check.plan.adapter.results import search_finding
 from model_check.plan.adapter.subject import adapter_subject
-from model_check.runs.guided.search import GuidedSearch
-from model_check.runs.run import Run
-from model_check.runs.shorten import shortened_within
-from model_check.runs.stabilize import stabilize, take_moves
+from model_check.simulator.guided.search import GuidedSearch
+from model_check.simulator.run import Run
+from model_check.simulator.shorten import shortened_within
+from model_check.simulator.stabilize import stabilize, take_moves
 from model_check.stepped.protocol.observed import settings_of
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.protocol.schedule import write_schedule
@@ -30,6 +29,7 @@ from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.servers.caching import CachingServers
 from model_check.stepped.servers.confirmation import confirmed
 from model_check.stepped.setup import schedule_of
+from model_check.support.deadline import Deadline
 from raft_ref import ClientRequest, ElectionTimeout, HeartbeatTimeout
 from raft_ref.adapter import _AdapterHost
 from tests.peers.reference.adapter import ReferenceServer
@@ -102,7 +102,7 @@ def test_an_adapter_without_settings_gets_one_init(conversations):
 @pytest.mark.expensive
 @pytest.mark.parametrize("shortcuts", [False, True])
 def test_a_correct_raft_passes_while_runs_of_many_settings_are_resumed(shortcuts, monkeypatch):
-    monkeypatch.setattr("model_check.runs.guided.search.STEPS_PER_SERVER", 6)
+    monkeypatch.setattr("model_check.simulator.guided.search.STEPS_PER_SERVER", 6)
     with closing(AdapterServers(setup_of("settings"), shortcuts=shortcuts)) as servers:
         search = GuidedSearch(servers, "0")
         assert search.violating_run(300) is None

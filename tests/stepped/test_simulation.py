@@ -10,11 +10,10 @@ from types import SimpleNamespace as Fake
 import pytest
 from msgspec import Raw, structs
 
-from model_check.kernel.deadline import Deadline
 from model_check.plan.adapter.subject import adapter_subject
 from model_check.plan.runs import simulations
 from model_check.raft.bounds import Bounds
-from model_check.runs.failures import HANG_COST, RESTART_COST
+from model_check.simulator.failures import HANG_COST, RESTART_COST
 from model_check.stepped.protocol.cluster import Cluster
 from model_check.stepped.protocol.process import AdapterFailed, Unanswered
 from model_check.stepped.protocol.replies import SimulateOk
@@ -25,6 +24,7 @@ from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.simulation import requests, search
 from model_check.stepped.simulation.mixes import draw_mix
 from model_check.stepped.simulation.search import SUSPECT, VERY_SURPRISING, SimulationSearch
+from model_check.support.deadline import Deadline
 from tests.support.conversations import setup_of
 
 SPEED = 200

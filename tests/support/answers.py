@@ -18,7 +18,7 @@ def answer(monkeypatch, tmp_path, capsys):
     monkeypatch.delenv("RAFT_REF_VERBOSE")
     # Not by XDG_CACHE_HOME, which would take the compilers' caches away, too.
     cache = tmp_path / ".cache/raft-ref"
-    monkeypatch.setattr("model_check.kernel.user_cache.user_cache", lambda: cache)
+    monkeypatch.setattr("model_check.support.user_cache.user_cache", lambda: cache)
 
     def answered(code, words, *more):
         assert run([*shlex.split(words), *map(str, more)]) == code

@@ -3,9 +3,9 @@
 from dataclasses import replace
 from types import SimpleNamespace as Fake
 
-from model_check.runs.against.comparison import BaseComparison
-from model_check.runs.against.replay import Occurrence, listing_run, violations_by
-from model_check.runs.run import delivery_of
+from model_check.simulator.against.comparison import BaseComparison
+from model_check.simulator.against.replay import Occurrence, listing_run, violations_by
+from model_check.simulator.run import delivery_of
 from raft_ref import ClientRequest, Send
 from tests.support.observed_steps import append
 from tests.support.run_scripts import Delivery

@@ -19,14 +19,14 @@ import pytest
 from hypothesis import strategies as st
 
 from model_check.encoding.messages import AdapterMessage, understood
+from model_check.pages.captions import brief
 from model_check.raft import strategies
 from model_check.raft.strategies.steps import MESSAGE_TYPES
-from model_check.recorded.traces.native.lines import ObservedMessagePart
-from model_check.recorded.traces.native.parts import Parts
-from model_check.recorded.traces.steps import Place
 from model_check.stepped.describe import describe_way
 from model_check.stepped.vectors import values
-from model_check.web.pages.captions import brief
+from model_check.trace.native.lines import ObservedMessagePart
+from model_check.trace.native.parts import Parts
+from model_check.trace.steps import Place
 from raft_ref import (
     Candidate,
     Config,

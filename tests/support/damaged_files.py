@@ -20,8 +20,8 @@ from model_check.stepped.vectors.check import wrong_cases
 from model_check.stepped.vectors.reading import NoSuite, read_suite
 from model_check.stepped.vectors.suite import make_suite
 from raft_ref.cluster.io.settings import SettingsError, read_settings
-from raft_ref.files.errors import InputError
-from raft_ref.files.text import abridged
+from raft_ref.support.errors import InputError
+from raft_ref.support.text import abridged
 from spec.monitor.profiles import ProfileError, read_profile
 from tests.support.file_variants import ENCODINGS, LOGGERS, SPLITTERS, text_of
 from tests.support.paths import TESTS, TRACES

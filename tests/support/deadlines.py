@@ -7,7 +7,7 @@ import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 
-from model_check.kernel.deadline import Deadline
+from model_check.support.deadline import Deadline
 
 
 def out_of_time_when(phase: str, *, times: int = 1, late: float = 0.5) -> Deadline:

@@ -11,9 +11,9 @@ from pathlib import Path
 
 import msgspec
 
-from model_check.targets.catalogue import choose
-from model_check.targets.checkout import mirror
-from model_check.targets.release import release_files
+from model_check.building.catalogue import choose
+from model_check.building.checkout import mirror
+from model_check.building.release import release_files
 from tests.support.libraries import LIBRARIES, require_tools
 
 

@@ -12,8 +12,7 @@ from collections.abc import Callable, Mapping
 
 import msgspec
 
-from model_check.recorded.traces.native.reader import read
-from model_check.recorded.traces.steps import Place
+from model_check.explorer.moves import move_of, parse_moves
 from model_check.stepped.protocol.declarations import EVENT_TYPES, FEATURE_REPORTS
 from model_check.stepped.protocol.replies import EVENT_REPLIES
 from model_check.stepped.protocol.requests import (
@@ -26,7 +25,8 @@ from model_check.stepped.protocol.schedule import decode_local_event, encode_loc
 from model_check.stepped.schedules.parser import parse_text_schedule
 from model_check.stepped.schedules.writer import event_words
 from model_check.stepped.vectors.values import EventPart
-from model_check.web.explorer.moves import move_of, parse_moves
+from model_check.trace.native.reader import read
+from model_check.trace.steps import Place
 from raft_ref import adapter, codec, tracing
 from raft_ref.event_kinds import EVENT_KINDS, EnvironmentEvent, kind_of
 

@@ -8,9 +8,9 @@ from model_check.kernel.counterexample import Moment, Replay
 from model_check.kernel.monitor import Violation
 from model_check.kernel.node import Outcome
 from model_check.raft.monitored import core_steps
-from model_check.runs.consequences.dependence import blamed_breaches
-from model_check.runs.healing.phase import heal
-from model_check.runs.run import Run
+from model_check.simulator.consequences.dependence import blamed_breaches
+from model_check.simulator.healing.phase import heal
+from model_check.simulator.run import Run
 from spec.monitor.run import rule_violations
 from tests.support.run_scripts import play
 

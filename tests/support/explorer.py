@@ -13,9 +13,9 @@ from shutil import which
 import pytest
 from playwright.sync_api import Browser, Page, expect, sync_playwright
 
-from model_check.web.explorer.address import parse_address
-from model_check.web.explorer.answers import ExplorerPages
-from model_check.web.explorer.run import LivePosition
+from model_check.explorer.address import parse_address
+from model_check.explorer.answers import ExplorerPages
+from model_check.explorer.run import LivePosition
 
 PAGES = ExplorerPages("reference")
 PATIENCE = 120_000

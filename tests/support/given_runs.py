@@ -6,8 +6,8 @@ from dataclasses import replace
 
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
-from model_check.runs.core import CoreServers, Swarm
-from model_check.runs.run import Run, SentMessage, delivery_of
+from model_check.simulator.core import CoreServers, Swarm
+from model_check.simulator.run import Run, SentMessage, delivery_of
 from raft_ref import Entry, Members, Receive
 from raft_ref.disk import AsyncDisk, Write
 from spec.observation.events import UnknownMessage

@@ -9,9 +9,9 @@ from collections.abc import Iterable
 from pathlib import Path
 
 from model_check.adapters import SOURCES
-from model_check.recorded.threaded.harness import Harness
-from model_check.targets.go import find_go
-from model_check.targets.go_overlay import KIT, make_overlay
+from model_check.building.go import find_go
+from model_check.building.go_overlay import KIT, make_overlay
+from model_check.world.harness import Harness
 from tests.support.edits import TextEdit
 
 EXAMPLE = SOURCES / "templates" / "goroutines"

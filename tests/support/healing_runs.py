@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from contextlib import closing
 
-from model_check.runs.run import Run, RunMove
+from model_check.simulator.run import Run, RunMove
 from model_check.stepped.servers.adapter import AdapterServers
 from raft_ref import ChangeRequest, ClientRequest, ElectionTimeout, Members
 from tests.support import stalling

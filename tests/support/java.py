@@ -6,7 +6,7 @@ import os
 import subprocess
 from pathlib import Path
 
-from model_check.targets.maven import Maven
+from model_check.building.maven import Maven
 from tests.support.libraries import adapter_command
 
 

@@ -16,6 +16,12 @@ from typing import Any
 
 import pytest
 
+from model_check.building.build import TOOLCHAINS, adapter_variants, built
+from model_check.building.cache import BuildCache
+from model_check.building.catalogue import choose
+from model_check.building.checkout import mirror
+from model_check.building.errors import TargetError
+from model_check.building.toolchain import Toolchain
 from model_check.cli.main import run
 from model_check.cli.schedule import read_schedule, schedule_path
 from model_check.conform.replay import scheduled_setup
@@ -26,12 +32,6 @@ from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.observed import AdapterEvent, Arrival
 from model_check.stepped.schedules.interpreter import PlayedSchedule, play_once
 from model_check.stepped.setup import AdapterSetup
-from model_check.targets.build import TOOLCHAINS, adapter_variants, built
-from model_check.targets.cache import BuildCache
-from model_check.targets.catalogue import choose
-from model_check.targets.checkout import mirror
-from model_check.targets.errors import TargetError
-from model_check.targets.toolchain import Toolchain
 from raft_ref import ApplyTurn, ClientRequest, ElectionTimeout
 from raft_ref.disk import WriteCompleted
 from tests.support.targets import library_target

@@ -6,10 +6,10 @@ import re
 import tomllib
 from pathlib import Path
 
-from model_check.targets.build import adapter_variants
-from model_check.targets.catalogue import choose, libraries
-from model_check.targets.checkout import mirror
-from model_check.targets.release import release_files
+from model_check.building.build import adapter_variants
+from model_check.building.catalogue import choose, libraries
+from model_check.building.checkout import mirror
+from model_check.building.release import release_files
 from tests.support.libraries import (
     LIBRARIES,
     adapter_command,

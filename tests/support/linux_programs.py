@@ -15,13 +15,13 @@ from textwrap import dedent
 
 import pytest
 
-from model_check.recorded.threaded.harness import Harness
-from model_check.recorded.threaded.planning import seeds_from
-from model_check.recorded.threaded.runs import HarnessRun, RunManner, run_and_check
-from model_check.recorded.threaded.scenes import scene_seeds
-from model_check.targets.projects.build import build_project
-from model_check.targets.projects.file import read_project
-from model_check.targets.projects.scaffold.plan import _around_example
+from model_check.building.projects.build import build_project
+from model_check.building.projects.file import read_project
+from model_check.building.projects.scaffold.plan import _around_example
+from model_check.world.harness import Harness
+from model_check.world.planning import seeds_from
+from model_check.world.runs import HarnessRun, RunManner, run_and_check
+from model_check.world.scenes import scene_seeds
 from tests.support.edits import TextEdit, edits_in
 
 SCRIPT = Path(__file__).parents[1] / "integration/programs/adapter.py"

@@ -7,8 +7,8 @@ from contextlib import nullcontext
 from itertools import count
 from random import Random
 
-from model_check.kernel.deadline import Deadline
-from model_check.recorded.maelstrom.runs import MaelstromOptions, check_nodes
+from model_check.maelstrom.runs import MaelstromOptions, check_nodes
+from model_check.support.deadline import Deadline
 from tests.support.maelstrom_node import StoreNode
 
 

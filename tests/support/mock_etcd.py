@@ -9,8 +9,8 @@ from contextlib import asynccontextmanager, suppress
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from model_check.recorded.proxy.members import ProxiedMember
-from model_check.recorded.proxy.relay import record
+from model_check.wire.proxy.members import ProxiedMember
+from model_check.wire.proxy.relay import record
 from raft_ref.cluster.io.loopback import HOST, free_ports
 from raft_ref.cluster.io.settings import Address
 from tests.support.etcd_bytes import STREAM_OPENS, post, stream_request

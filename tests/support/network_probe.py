@@ -6,8 +6,8 @@ import subprocess
 from dataclasses import dataclass
 from pathlib import Path
 
-from model_check.recorded.wire.files import check_wire_file
-from model_check.targets.go_overlay import KIT, make_overlay
+from model_check.building.go_overlay import KIT, make_overlay
+from model_check.wire.files import check_wire_file
 
 SOURCE = Path(__file__).parents[1] / "integration" / "goroutines" / "network_probe"
 

@@ -54,7 +54,7 @@ def project_file(more="", **keys):
 def repository(tmp_path, monkeypatch):
     """An empty repository as the current directory, and an empty cache of builds."""
     monkeypatch.setenv("GIT_CONFIG_GLOBAL", "/dev/null")
-    monkeypatch.setattr("model_check.targets.cache.user_cache", lambda: tmp_path / "cache")
+    monkeypatch.setattr("model_check.building.cache.user_cache", lambda: tmp_path / "cache")
     (root := tmp_path / "repo").mkdir()
     monkeypatch.chdir(root)
     git("init")

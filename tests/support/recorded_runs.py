@@ -8,7 +8,7 @@ from collections.abc import Collection, Iterable, Iterator
 from dataclasses import dataclass
 from typing import Any
 
-from model_check.recorded.traces.steps import Place
+from model_check.trace.steps import Place
 from raft_ref import (
     ChangeRequest,
     ClientRequest,

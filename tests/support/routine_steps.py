@@ -8,19 +8,19 @@ from unittest.mock import patch
 
 import msgspec
 
-from model_check.recorded.traces import judge
-from model_check.recorded.traces.candidates import StepContext
-from model_check.recorded.traces.cluster_properties import ClusterProperties
-from model_check.recorded.traces.delivery import Delivery
-from model_check.recorded.traces.lookahead import Upcoming
-from model_check.recorded.traces.monitor import TraceMonitor
-from model_check.recorded.traces.native import reader
-from model_check.recorded.traces.order import in_order_with_plain
-from model_check.recorded.traces.routine.cluster import RoutineCluster
-from model_check.recorded.traces.routine.steps import PlainAnswer, PlainEntry
-from model_check.recorded.traces.routine.trunk import Trunk
-from model_check.recorded.traces.single_steps import violated_property
-from model_check.recorded.traces.steps import MessageArrival, TraceError
+from model_check.trace import judge
+from model_check.trace.candidates import StepContext
+from model_check.trace.cluster_properties import ClusterProperties
+from model_check.trace.delivery import Delivery
+from model_check.trace.lookahead import Upcoming
+from model_check.trace.monitor import TraceMonitor
+from model_check.trace.native import reader
+from model_check.trace.order import in_order_with_plain
+from model_check.trace.routine.cluster import RoutineCluster
+from model_check.trace.routine.steps import PlainAnswer, PlainEntry
+from model_check.trace.routine.trunk import Trunk
+from model_check.trace.single_steps import violated_property
+from model_check.trace.steps import MessageArrival, TraceError
 from raft_ref import Entry, Receive
 from spec.monitor.profiles import PAPER
 from spec.observation.shared_log import SharedLog

@@ -3,8 +3,8 @@
 from collections.abc import Iterable
 from typing import NamedTuple
 
-from model_check.runs.run import Run, RunMove, delivery_of
-from model_check.runs.stabilize import stabilize
+from model_check.simulator.run import Run, RunMove, delivery_of
+from model_check.simulator.stabilize import stabilize
 from raft_ref import (
     ChangeRequest,
     ClientRequest,

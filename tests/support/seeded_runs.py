@@ -5,9 +5,9 @@ from __future__ import annotations
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.system import RaftAction
-from model_check.runs.choosers.phases.kinds import RandomKind, SeededRun
-from model_check.runs.core import CoreServers, Swarm
-from model_check.runs.run import Run
+from model_check.simulator.choosers.phases.kinds import RandomKind, SeededRun
+from model_check.simulator.core import CoreServers, Swarm
+from model_check.simulator.run import Run
 
 
 def random_runs(

@@ -5,8 +5,8 @@ from __future__ import annotations
 from model_check.plan.features import ALL_FEATURES
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
-from model_check.runs.choosers.rates import Rates
-from model_check.runs.core import CoreServers, Swarm
+from model_check.simulator.choosers.rates import Rates
+from model_check.simulator.core import CoreServers, Swarm
 from spec.properties import PROPERTY_NAMES
 
 

@@ -18,7 +18,7 @@ def shorten_checks(patch):
     random_runs = exploration._random_runs
     patch.setattr(exploration, "_random_runs", lambda system, n: random_runs(system, min(n, 1)))
     patch.setattr(checks, "RANDOM_RUNS", 1)
-    patch.setattr("model_check.targets.locating.recording.PASSING_STEPS", 50)
+    patch.setattr("model_check.locating.recording.PASSING_STEPS", 50)
 
 
 @pytest.fixture(scope="module", autouse=True)

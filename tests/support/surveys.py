@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from model_check.kernel.deadline import Deadline
 from model_check.plan.consequences import with_consequences
 from model_check.plan.core import CoreSubject
 from model_check.plan.execution import run_plan
 from model_check.raft import own_core
 from model_check.raft.mutants import MUTANTS
+from model_check.support.deadline import Deadline
 from tests.support.plans import search_named
 
 

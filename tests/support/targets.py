@@ -2,9 +2,9 @@
 
 from pathlib import Path
 
-from model_check.targets.catalogue import choose
-from model_check.targets.loaders.library import load_library
-from model_check.targets.target import CommandTarget
+from model_check.building.catalogue import choose
+from model_check.building.loaders.library import load_library
+from model_check.building.target import CommandTarget
 
 BARE_COMMAND = CommandTarget.of(("adapter",))
 

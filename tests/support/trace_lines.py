@@ -6,9 +6,9 @@ import json
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, TypeAlias
 
-from model_check.recorded.traces.judge import judge_trace
-from model_check.recorded.traces.native import reader
-from model_check.recorded.traces.verdict import TraceVerdict
+from model_check.trace.judge import judge_trace
+from model_check.trace.native import reader
+from model_check.trace.verdict import TraceVerdict
 from raft_ref.tracing import EVENTS
 from spec.monitor.profiles import profile_named
 from tests.support.recorded_runs import placed

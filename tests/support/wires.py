@@ -16,8 +16,8 @@ from model_check.raft.check import Setup
 from model_check.raft.most_general import MostGeneralNode
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.runs.stored import kept_actions
-from model_check.recorded.wire.format import WireRecord
-from model_check.recorded.wire.verdict import check_wire
+from model_check.wire.format import WireRecord
+from model_check.wire.verdict import check_wire
 from spec.most_general.scope import Scope
 from tests.support.wire_dialects import DIALECTS, PAPER
 from tests.support.wire_edits import begun_at, with_noise

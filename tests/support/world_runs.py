@@ -5,9 +5,9 @@ from __future__ import annotations
 import json
 from pathlib import Path
 
-from model_check.recorded.runner.process import EndedRun, RunSpec
-from model_check.recorded.threaded.harness import Harness
-from model_check.recorded.threaded.world.judges import JudgedRun, judge_run
+from model_check.world.harness import Harness
+from model_check.world.judges.run import JudgedRun, judge_run
+from model_check.world.runner.process import EndedRun, RunSpec
 from tests.support.recorded_programs import GivenRun
 from tests.support.wire_scripts import Script
 

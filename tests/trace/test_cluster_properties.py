@@ -8,8 +8,8 @@ from itertools import permutations
 
 import pytest
 
-from model_check.recorded.traces.belief import Belief
-from model_check.recorded.traces.cluster_properties import ClusterProperties
+from model_check.trace.belief import Belief
+from model_check.trace.cluster_properties import ClusterProperties
 from raft_ref import (
     Apply,
     Candidate,

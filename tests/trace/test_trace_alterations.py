@@ -6,10 +6,10 @@ from collections.abc import Callable, Iterator
 
 import pytest
 
-from model_check.recorded.traces.judge import judge_trace
-from model_check.recorded.traces.native.reader import read as read_native
-from model_check.recorded.traces.steps import PlacedLines, TraceError
-from model_check.recorded.traces.whole import Trace
+from model_check.trace.judge import judge_trace
+from model_check.trace.native.reader import read as read_native
+from model_check.trace.steps import PlacedLines, TraceError
+from model_check.trace.whole import Trace
 from spec.monitor.profiles import PAPER, Profile
 from tests.support.alterations import (
     NATIVE,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from model_check.recorded.traces.etcd.reader import read as read_etcd
+from model_check.trace.etcd.reader import read as read_etcd
 from spec.monitor.profiles import ETCD as ETCD_PROFILE
 from tests.support.alterations import ETCD, REASONS_ETCD, reason_for
 from tests.support.etcd_traces import random_etcd_trace, written_by_etcd

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from model_check.recorded.traces.steps import TraceError
+from model_check.trace.steps import TraceError
 from raft_ref import Config
 from raft_ref.cluster.server.tracing import header
 from raft_ref.features import FEATURES, features_of

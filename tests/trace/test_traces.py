@@ -12,10 +12,10 @@ from jsonschema import Draft202012Validator
 
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.runs.stored import recorded_runs
-from model_check.recorded.traces.judge import judge_trace
-from model_check.recorded.traces.native import reader
-from model_check.recorded.traces.steps import TraceError
-from model_check.recorded.traces.verdict import NEVER_SENT, TraceVerdict
+from model_check.trace.judge import judge_trace
+from model_check.trace.native import reader
+from model_check.trace.steps import TraceError
+from model_check.trace.verdict import NEVER_SENT, TraceVerdict
 from raft_ref import Receive
 from spec import formats
 from spec.monitor.deviations import Deviation

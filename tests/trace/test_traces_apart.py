@@ -12,7 +12,7 @@ from contextlib import suppress
 
 import pytest
 
-from model_check.recorded.traces.steps import TraceError
+from model_check.trace.steps import TraceError
 from raft_ref import Window
 from raft_ref.tracing import EVENTS
 from tests.support.apart import CHANGES, Change, all_threads

@@ -8,7 +8,7 @@ from random import Random
 
 import pytest
 
-from model_check.recorded.traces.verdict import TraceVerdict
+from model_check.trace.verdict import TraceVerdict
 from raft_ref.tracing import EVENTS
 from tests.support.paths import CASES
 from tests.support.recorded_runs import STORMY, random_trace

@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from model_check.recorded.traces.verdict import BEGINNING
+from model_check.trace.verdict import BEGINNING
 from raft_ref.tracing import EVENTS
 from tests.support.trace_lines import (
     BEAT,

@@ -7,9 +7,9 @@ import json
 
 import pytest
 
-from model_check.recorded.traces.judge import judge_trace
-from model_check.recorded.traces.native.reader import read
-from model_check.recorded.traces.steps import TraceError
+from model_check.trace.judge import judge_trace
+from model_check.trace.native.reader import read
+from model_check.trace.steps import TraceError
 from spec.monitor.profiles import PROFILES
 from tests.support.paths import TRACES
 from tests.support.recorded_runs import placed

@@ -11,11 +11,11 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 import raft_ref
-from model_check.recorded.traces.candidates import MAX_PREFIXES
-from model_check.recorded.traces.etcd import reader
-from model_check.recorded.traces.judge import judge_trace
-from model_check.recorded.traces.steps import TraceError
-from model_check.recorded.traces.verdict import NEVER_SENT, THE_LOG, WITHIN, TraceVerdict
+from model_check.trace.candidates import MAX_PREFIXES
+from model_check.trace.etcd import reader
+from model_check.trace.judge import judge_trace
+from model_check.trace.steps import TraceError
+from model_check.trace.verdict import NEVER_SENT, THE_LOG, WITHIN, TraceVerdict
 from spec.monitor.profiles import ETCD
 from spec.property_forms import Step
 from tests.support.etcd_traces import etcd_trace, random_etcd_trace, written_by_etcd

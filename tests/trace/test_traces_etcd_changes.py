@@ -6,8 +6,8 @@ import json
 
 import pytest
 
-from model_check.recorded.traces.etcd.reader import read
-from model_check.recorded.traces.judge import judge_trace
+from model_check.trace.etcd.reader import read
+from model_check.trace.judge import judge_trace
 from spec.monitor.profiles import ETCD
 from tests.support.etcd_traces import written_by_etcd
 from tests.support.recorded_runs import placed

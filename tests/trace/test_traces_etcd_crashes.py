@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from model_check.recorded.traces.etcd import reader
-from model_check.recorded.traces.judge import judge_trace
+from model_check.trace.etcd import reader
+from model_check.trace.judge import judge_trace
 from tests.support.recorded_runs import placed
 from tests.support.trace_lines import Json, encoded
 

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from model_check.recorded.traces.verdict import NEVER_SENT
+from model_check.trace.verdict import NEVER_SENT
 from tests.support.trace_lines import (
     BEAT,
     ENTRY,

@@ -7,11 +7,11 @@ from collections import Counter
 
 import pytest
 
-from model_check.recorded.traces import spilling
-from model_check.recorded.traces.etcd.reader import read as read_etcd
-from model_check.recorded.traces.judge import judge_trace
-from model_check.recorded.traces.native.reader import read as read_native
-from model_check.recorded.traces.steps import TraceStep
+from model_check.trace import spilling
+from model_check.trace.etcd.reader import read as read_etcd
+from model_check.trace.judge import judge_trace
+from model_check.trace.native.reader import read as read_native
+from model_check.trace.steps import TraceStep
 from raft_ref import AppendEntries, Entry
 from spec.monitor.profiles import ETCD
 from spec.observation import shared_log

@@ -12,11 +12,11 @@ from pathlib import Path
 import pytest
 
 from model_check.cli.main import run
-from model_check.recorded.traces.etcd.reader import read as read_etcd
-from model_check.recorded.traces.judge import judge_trace
-from model_check.recorded.traces.native.reader import read as read_native
-from model_check.recorded.traces.steps import Place, TraceError
-from model_check.recorded.traces.verdict import TraceVerdict
+from model_check.trace.etcd.reader import read as read_etcd
+from model_check.trace.judge import judge_trace
+from model_check.trace.native.reader import read as read_native
+from model_check.trace.steps import Place, TraceError
+from model_check.trace.verdict import TraceVerdict
 from raft_ref import NodeState
 from spec.monitor.profiles import ETCD
 from tests.cli.test_trace_command import report_on

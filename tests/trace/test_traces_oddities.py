@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from model_check.recorded.traces import fallbacks
-from model_check.recorded.traces.native import reader
+from model_check.trace import fallbacks
+from model_check.trace.native import reader
 from spec.monitor.fallbacks import FALLBACKS
 from spec.monitor.profiles import PAPER
 from tests.support.recorded_runs import placed

@@ -8,9 +8,9 @@ from typing import Any
 
 import pytest
 
-from model_check.recorded.traces.steps import TraceError
-from model_check.recorded.traces.verdict import BEGINNING as NO_BEGINNING
-from model_check.recorded.traces.verdict import TraceVerdict
+from model_check.trace.steps import TraceError
+from model_check.trace.verdict import BEGINNING as NO_BEGINNING
+from model_check.trace.verdict import TraceVerdict
 from raft_ref import NodeState
 from tests.support.recorded_runs import random_run, random_trace
 from tests.support.sizes import each_value_once

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from model_check.recorded.traces.judge import judge_trace
-from model_check.recorded.traces.native import reader
-from model_check.recorded.traces.steps import Place
+from model_check.trace.judge import judge_trace
+from model_check.trace.native import reader
+from model_check.trace.steps import Place
 from tests.support.snapshot_traces import outcome
 from tests.support.trace_lines import (
     BEAT,

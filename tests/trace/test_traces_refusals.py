@@ -2,7 +2,7 @@
 
 from types import SimpleNamespace as Fake
 
-from model_check.recorded.traces import refusals
+from model_check.trace import refusals
 from spec.monitor.fallbacks import FALLBACKS
 from spec.rules import RULES_BY_ID
 

@@ -6,13 +6,13 @@ from itertools import groupby
 
 import pytest
 
-from model_check.recorded.traces import spilling
-from model_check.recorded.traces.judge import judge_trace
-from model_check.recorded.traces.monitor import TraceMonitor
-from model_check.recorded.traces.native.reader import read
-from model_check.recorded.traces.routine import cluster
-from model_check.recorded.traces.routine.server import IMPLIED_RULES, ROUTINE_ASPECTS
-from model_check.recorded.traces.steps import Place
+from model_check.trace import spilling
+from model_check.trace.judge import judge_trace
+from model_check.trace.monitor import TraceMonitor
+from model_check.trace.native.reader import read
+from model_check.trace.routine import cluster
+from model_check.trace.routine.server import IMPLIED_RULES, ROUTINE_ASPECTS
+from model_check.trace.steps import Place
 from raft_ref.tracing import EVENTS, header
 from spec.monitor.profiles import ETCD, PAPER, PROFILES
 from spec.observation.evidence import Evidence

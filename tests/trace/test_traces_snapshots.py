@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from model_check.recorded.traces import late
+from model_check.trace import late
 from tests.support.paths import TRACES
 from tests.support.sizes import each_value_once
 from tests.support.snapshot_traces import LOGGERS, feature_trace, outcome

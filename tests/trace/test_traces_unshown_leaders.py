@@ -6,9 +6,9 @@ from dataclasses import replace
 
 import pytest
 
-from model_check.recorded.traces.judge import judge_trace
-from model_check.recorded.traces.native import reader
-from model_check.recorded.traces.steps import Place
+from model_check.trace.judge import judge_trace
+from model_check.trace.native import reader
+from model_check.trace.steps import Place
 from spec.monitor.profiles import PROFILES, parse_profile
 from tests.support.recorded_runs import placed
 from tests.support.sizes import each_value_once

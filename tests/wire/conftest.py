@@ -1,6 +1,6 @@
 import pytest
 
-from model_check.recorded.wire.checks import WireFindings
+from model_check.wire.checks import WireFindings
 from tests.support.released_keys import only_released_keys
 
 

@@ -7,9 +7,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as some
 
-from model_check.recorded.proxy.framing import MAX_MESSAGE
-from model_check.recorded.proxy.rafthttp import ConnectionTap
-from model_check.recorded.proxy.raftpb import Undecodable, decode_entry, decode_message
+from model_check.wire.proxy.framing import MAX_MESSAGE
+from model_check.wire.proxy.rafthttp import ConnectionTap
+from model_check.wire.proxy.raftpb import Undecodable, decode_entry, decode_message
 from tests.support.etcd_bytes import (
     NO_CONTENT,
     STREAM_OPENS,

@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 from msgspec import to_builtins
 
-from model_check.recorded.proxy.output import CUT_OFF, RecordingFailed, WireFile
-from model_check.recorded.wire.format import DownRecord
+from model_check.wire.format import DownRecord
+from model_check.wire.proxy.output import CUT_OFF, RecordingFailed, WireFile
 
 RECORDS = [DownRecord(server="x" * length) for length in (100, 1, 1)] * 5
 

@@ -11,10 +11,10 @@ from jsonschema import Draft202012Validator
 from model_check.bench import wires as bench
 from model_check.bench.installations import TimedProcess
 from model_check.cli.main import run
-from model_check.kernel.stop_reason import StopReason
-from model_check.recorded.wire.answer import wire_answer
-from model_check.recorded.wire.report import WireVerdict, wire_report
-from raft_ref.field_names import ROLES
+from model_check.support.stop_reason import StopReason
+from model_check.wire.answer import wire_answer
+from model_check.wire.report import WireVerdict, wire_report
+from raft_ref.support.field_names import ROLES
 from spec import formats
 from tests.support.file_variants import ENCODINGS, LOGGERS, text_of
 from tests.support.paths import ROOT
@@ -156,7 +156,7 @@ def test_the_limits_on_servers_and_numbers_hold(wire, monkeypatch):
     script = led()
     script.tell(1, 0, "MsgAppResp", 1, str(2**53))
     assert "is above 2⁵³ - 1" in wire(script.records)[2]
-    monkeypatch.setattr("model_check.recorded.wire.roster.MAX_SERVERS", 2)
+    monkeypatch.setattr("model_check.wire.roster.MAX_SERVERS", 2)
     code, _, text = wire(led().records)
     assert (code, "more than 2 servers" in text) == (2, True)
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from model_check.recorded.wire.checks import REASONS
+from model_check.wire.checks import REASONS
 from spec import formats
 from spec.properties import FIGURE_3
 from spec.rules import RULES_BY_ID

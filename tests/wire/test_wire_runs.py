@@ -13,7 +13,7 @@ import pytest
 from model_check.bench.wires import busy_wire
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.runs.stored import kept_actions
-from model_check.recorded.wire import storage
+from model_check.wire import storage
 from tests.support.wire_dialects import DIALECTS
 from tests.support.wire_runs import Run
 from tests.support.wire_scripts import led

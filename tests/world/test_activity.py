@@ -4,8 +4,8 @@ from queue import Queue
 
 import pytest
 
-from model_check.recorded.runner import activity
-from model_check.recorded.runner.activity import naming_long_runs
+from model_check.world.runner import activity
+from model_check.world.runner.activity import naming_long_runs
 
 GUARD = 60
 

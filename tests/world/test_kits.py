@@ -8,17 +8,17 @@ import pytest
 
 import model_check
 from model_check.adapters import SOURCES
-from model_check.recorded.threaded import kits
-from model_check.recorded.threaded.harness import Harness
-from model_check.recorded.threaded.kits import GO_KIT, PROGRAM_KIT
-from model_check.recorded.threaded.world.notes import read_refusal
-from model_check.recorded.threaded.world.scope import CheckScope
 from model_check.support.advice import Advice
+from model_check.world import kits
+from model_check.world.harness import Harness
+from model_check.world.judges.notes import read_refusal
+from model_check.world.judges.scope import CheckScope
+from model_check.world.kits import GO_KIT, PROGRAM_KIT
 from raft_ref.program import Program
 from raft_ref.program.settings import FAULTS
 from tests.support.world_runs import WorldNotes, healthy
 
-KIT = SOURCES / "kits/goroutines"
+KIT = SOURCES / "kits/world"
 PROGRAM = Harness(("world", "--", "supervisor"), is_world=True, is_program=True)
 OF_GO = re.compile(
     r"\b(?:Config|Raft|Server|State|s)\.[A-Z]|goroutine|start function|Try[A-Z]|a State\b"

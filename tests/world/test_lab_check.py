@@ -7,11 +7,11 @@ from types import SimpleNamespace
 import pytest
 
 from model_check.cli.main import run
-from model_check.kernel.deadline import Deadline
-from model_check.recorded.lab import check
-from model_check.recorded.lab.answer import lab_answer
-from model_check.recorded.lab.program import LabProgram
-from model_check.recorded.lab.runs import LabOptions
+from model_check.lab import check
+from model_check.lab.answer import lab_answer
+from model_check.lab.program import LabProgram
+from model_check.lab.runs import LabOptions
+from model_check.support.deadline import Deadline
 from tests.support.labs import CHECKOUT
 from tests.support.recorded_programs import GivenRun, recorded_program, two_leaders
 from tests.support.wire_scripts import Script, led

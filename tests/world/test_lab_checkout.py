@@ -6,9 +6,9 @@ from pathlib import Path
 import pytest
 
 from model_check.cli.main import run
-from model_check.recorded.lab.checkout import HarnessDemands, LabCheckout, LabError
-from model_check.recorded.lab.edits import BuildKind, hooked
-from model_check.recorded.lab.go_source import GoFile
+from model_check.lab.checkout import HarnessDemands, LabCheckout, LabError
+from model_check.lab.edits import BuildKind, hooked
+from model_check.lab.go_source import GoFile
 from tests.support.labs import CHECKOUT, laid_out, replace_in
 
 STEERED = BuildKind(is_test=False, is_virtual=True)

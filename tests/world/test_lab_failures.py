@@ -4,11 +4,11 @@ import json
 
 import pytest
 
-from model_check.recorded.lab.answer import lab_answer
-from model_check.recorded.lab.failures import failure_of, standstill_cause
-from model_check.recorded.lab.report import LabReport, LabRun
-from model_check.recorded.runner.process import EndedRun, RunSpec
-from model_check.web.pages.answer import write_answer
+from model_check.lab.answer import lab_answer
+from model_check.lab.failures import failure_of, standstill_cause
+from model_check.lab.report import LabReport, LabRun
+from model_check.pages.answer import write_answer
+from model_check.world.runner.process import EndedRun, RunSpec
 from tests.support.wire_scripts import led
 
 SOLUTION = {"/raft.go"}

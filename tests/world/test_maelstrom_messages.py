@@ -9,16 +9,12 @@ import msgspec
 import pytest
 
 from model_check.linearizability.stores.check import OrderedLines, check_lines
-from model_check.recorded.maelstrom.clients import LinKvClients
-from model_check.recorded.maelstrom.dialect import NodeDialect
-from model_check.recorded.maelstrom.network import AT_ONCE, NOT_RAFT, MessageInFlight, NodeNetwork
-from model_check.recorded.maelstrom.pairing import write_wire
-from model_check.recorded.maelstrom.protocol import answer
-from model_check.recorded.wire.corrections import (
-    FieldCorrections,
-    corrections_text,
-    read_corrections,
-)
+from model_check.maelstrom.clients import LinKvClients
+from model_check.maelstrom.dialect import NodeDialect
+from model_check.maelstrom.network import AT_ONCE, NOT_RAFT, MessageInFlight, NodeNetwork
+from model_check.maelstrom.pairing import write_wire
+from model_check.maelstrom.protocol import answer
+from model_check.wire.corrections import FieldCorrections, corrections_text, read_corrections
 
 VOTE = {"type": "request_vote", "term": 1, "last_log_index": 0, "last_log_term": 0}
 APPEND = {"type": "append", "term": 1, "prev_index": 0, "prev_term": 0, "commit": 0, "entries": []}

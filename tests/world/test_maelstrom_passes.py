@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from model_check.recorded.maelstrom import controls
-from model_check.recorded.maelstrom.answer import maelstrom_answer
-from model_check.recorded.maelstrom.runs import MaelstromResult
+from model_check.maelstrom import controls
+from model_check.maelstrom.answer import maelstrom_answer
+from model_check.maelstrom.runs import MaelstromResult
 from tests.support.maelstrom_node import StoreNode
 from tests.support.maelstrom_runs import judged_nodes, shown_by
 
@@ -92,7 +92,7 @@ def test_a_majority_that_serves_nobody_is_named(tmp_path, nodes):
 @pytest.mark.expensive
 def test_the_scenes_alone_show_a_stale_read_at_a_new_leader(tmp_path, monkeypatch):
     monkeypatch.setattr(
-        "model_check.recorded.maelstrom.runs.FaultOrder.__next__", lambda _: "unreliable links"
+        "model_check.maelstrom.runs.FaultOrder.__next__", lambda _: "unreliable links"
     )
     found = [
         judged_nodes(tmp_path, seed, {"runs": 1, "seconds": 1}, node=ReadsBeforeItCommits).verdict

@@ -12,12 +12,12 @@ from msgspec import structs
 
 from model_check.cli import maelstrom as command
 from model_check.cli.main import run
-from model_check.kernel.deadline import Deadline
-from model_check.kernel.stop_reason import StopReason
-from model_check.recorded.maelstrom import cluster
-from model_check.recorded.maelstrom.answer import maelstrom_answer
-from model_check.recorded.maelstrom.runs import MaelstromOptions, check_nodes
-from model_check.recorded.maelstrom.steering import FAULTS, SCENES
+from model_check.maelstrom import cluster
+from model_check.maelstrom.answer import maelstrom_answer
+from model_check.maelstrom.runs import MaelstromOptions, check_nodes
+from model_check.maelstrom.steering import FAULTS, SCENES
+from model_check.support.deadline import Deadline
+from model_check.support.stop_reason import StopReason
 from spec import formats
 from tests.support.maelstrom_node import BUGS, StoreNode
 from tests.support.maelstrom_runs import DIALECTS, judged_nodes, shown_by, terse, virtual_start

@@ -12,6 +12,10 @@ from xml.etree import ElementTree
 import jsonschema
 import pytest
 
+from model_check.building.catalogue import choose
+from model_check.building.loaders.library import load_library
+from model_check.building.session import BuildSession
+from model_check.building.target import CommandTarget
 from model_check.cli.main import run
 from model_check.conform.answer import answer_of
 from model_check.conform.check import check
@@ -20,16 +24,12 @@ from model_check.conform.options import CheckOptions
 from model_check.conform.report import report_of
 from model_check.findings.baseline_file import read_baseline
 from model_check.findings.rates import max_rate
-from model_check.kernel.deadline import Deadline
 from model_check.plan.checking import PlanSettings
-from model_check.recorded.threaded import search
-from model_check.recorded.threaded.against import ThreadedBase
-from model_check.recorded.threaded.harness import FIRST_DATE, Harness, coming_date
-from model_check.recorded.threaded.runs import run_and_check
-from model_check.targets.catalogue import choose
-from model_check.targets.loaders.library import load_library
-from model_check.targets.session import BuildSession
-from model_check.targets.target import CommandTarget
+from model_check.support.deadline import Deadline
+from model_check.world import search
+from model_check.world.against import ThreadedBase
+from model_check.world.harness import FIRST_DATE, Harness, coming_date
+from model_check.world.runs import run_and_check
 from spec import formats
 from tests.support.answers import details_in, flat, replay_in
 from tests.support.deadlines import alarm_at_call
@@ -68,7 +68,9 @@ def harness(tmp_path, monkeypatch):
     def set_runs(*runs):
         seeds = islice(search.seeds_from(0), len(runs))
         program = recorded_program(tmp_path / "harness", dict(zip(seeds, runs, strict=True)))
-        monkeypatch.setattr("model_check.targets.loaders.library.built", lambda *_: (str(program),))
+        monkeypatch.setattr(
+            "model_check.building.loaders.library.built", lambda *_: (str(program),)
+        )
 
     set_runs()
     return set_runs

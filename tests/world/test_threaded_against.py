@@ -9,16 +9,16 @@ from random import Random
 import pytest
 
 from model_check.findings.signature import Signature
-from model_check.recorded.threaded.against import (
+from model_check.world.against import (
     MARGIN,
     MOST_PAIRS,
     FrequencyComparison,
     PairedTest,
     ThreadedBase,
 )
-from model_check.recorded.threaded.functions import unshared_functions
-from model_check.recorded.threaded.runs import varied
-from model_check.recorded.threaded.sources import RunFinding
+from model_check.world.functions import unshared_functions
+from model_check.world.runs import varied
+from model_check.world.sources import RunFinding
 
 PLAIN = Signature("VOTE-ONCE", "key")
 RACE = replace(PLAIN, needs=frozenset({"race"}))

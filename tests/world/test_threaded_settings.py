@@ -7,10 +7,10 @@ import pytest
 
 from model_check.findings.settings import SettingValue
 from model_check.findings.signature import Signature
-from model_check.recorded.threaded.reduce import with_fewer_settings
-from model_check.recorded.threaded.runs import HarnessRun, RefusedSettings
-from model_check.recorded.threaded.sources import RunFinding
-from model_check.recorded.threaded.tally import SimilarViolations
+from model_check.world.reduce import with_fewer_settings
+from model_check.world.runs import HarnessRun, RefusedSettings
+from model_check.world.sources import RunFinding
+from model_check.world.tally import SimilarViolations
 
 ALL = dict.fromkeys("abcdefgh", "on")
 FINDING = RunFinding(

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from model_check.recorded.threaded.steps import broken_steps
+from model_check.world.steps import broken_steps
 
 FIRST = {"term": 1, "payload": None, "members": {"voters": [0, 1, 2]}}
 COMMAND = {"term": 2, "payload": "x=1"}

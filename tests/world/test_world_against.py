@@ -7,15 +7,15 @@ from pathlib import Path
 
 import pytest
 
+from model_check.building.base import BuiltBase
+from model_check.building.errors import UnknownBase
+from model_check.building.target import CommandTarget
 from model_check.cli.main import run
 from model_check.cli.options.library import LibraryOptions
-from model_check.kernel.deadline import Deadline
-from model_check.recorded.threaded import search
-from model_check.recorded.threaded.against import FrequencyComparison
-from model_check.recorded.threaded.harness import UPGRADE_SEED, Harness
-from model_check.targets.base import BuiltBase
-from model_check.targets.errors import UnknownBase
-from model_check.targets.target import CommandTarget
+from model_check.support.deadline import Deadline
+from model_check.world import search
+from model_check.world.against import FrequencyComparison
+from model_check.world.harness import UPGRADE_SEED, Harness
 from tests.support.answers import flat
 from tests.support.deadlines import use_deadline
 from tests.support.recorded_programs import recorded_program
@@ -99,7 +99,7 @@ def test_a_comparison_that_the_budget_ends_loses_no_finding(world, report, answe
 
 
 def test_a_new_finding_fails_the_check_before_one_that_may_be_old(world, base, report, monkeypatch):
-    monkeypatch.setattr("model_check.recorded.threaded.against.MOST_PAIRS", 2)
+    monkeypatch.setattr("model_check.world.against.MOST_PAIRS", 2)
     panic = healthy().note("condition", name="lost write")
     panic.note("failure", server=1, kind="panic", message="nil map")
     world(forgetting().note("condition", name="lost write").given(), panic.given())
@@ -112,7 +112,7 @@ def test_a_new_finding_fails_the_check_before_one_that_may_be_old(world, base, r
 def test_a_finding_whose_run_of_the_base_cannot_be_judged_is_shown(
     world, base, report, monkeypatch
 ):
-    monkeypatch.setattr("model_check.recorded.threaded.against.MOST_PAIRS", 2)
+    monkeypatch.setattr("model_check.world.against.MOST_PAIRS", 2)
     world(forgetting().given())
     base({SEEDS[0]: healthy().note("failure", server=2, kind="unsure").given()})
     (cause,) = report(4, AGAINST)["causes"]
@@ -180,7 +180,7 @@ def test_a_run_that_is_killed_at_an_early_stop_is_no_longer_named(world, tmp_pat
 def test_a_finding_is_compared_while_there_is_time(
     of_base, code, runs, world, base, report, monkeypatch
 ):
-    monkeypatch.setattr("model_check.recorded.threaded.against.MOST_PAIRS", 2)
+    monkeypatch.setattr("model_check.world.against.MOST_PAIRS", 2)
     use_deadline(monkeypatch, Deadline(1000, started=0, clock=lambda: 600))
     world(forgetting().given())
     base({SEEDS[0]: of_base().given()})
@@ -232,8 +232,8 @@ def test_a_finding_of_the_new_code_alone_needs_no_upgrade(upgrades, report):
 
 
 def test_one_upgrade_with_a_finding_may_be_chance(upgrades, world, report, monkeypatch):
-    monkeypatch.setattr("model_check.recorded.threaded.against.MOST_PAIRS", 2)
-    monkeypatch.setattr("model_check.recorded.threaded.upgrades.MOST_TIMINGS", 5)
+    monkeypatch.setattr("model_check.world.against.MOST_PAIRS", 2)
+    monkeypatch.setattr("model_check.world.upgrades.MOST_TIMINGS", 5)
     upgrades(upgraded(forgetting()))
     prefix(Path("world/program"), "[ $((RAFT_REF_LAB_SEED >> 40 & 15)) = 0 ] || RAFT_REF_LAB_BASE=")
     assert "may need both versions" in report(1, AGAINST)["causes"][0]["why_new"]

@@ -11,21 +11,21 @@ from xml.etree import ElementTree
 import jsonschema
 import pytest
 
+from model_check.building.target import CommandTarget
 from model_check.cli.main import run
 from model_check.cli.options.library import LibraryOptions
 from model_check.findings import baseline_file
 from model_check.findings.signature import Signature
-from model_check.kernel.deadline import Deadline
 from model_check.output.files import writer
-from model_check.recorded.threaded import search
-from model_check.recorded.threaded.examples.shorten import with_shorter_example
-from model_check.recorded.threaded.harness import Harness
-from model_check.recorded.threaded.runs import HarnessRun
-from model_check.recorded.threaded.sources import RunFinding
-from model_check.recorded.threaded.tally import SimilarViolations
-from model_check.recorded.threaded.world.judges import WorldRun
-from model_check.recorded.threaded.world.notes import RunSchedule
-from model_check.targets.target import CommandTarget
+from model_check.support.deadline import Deadline
+from model_check.world import search
+from model_check.world.examples.shorten import with_shorter_example
+from model_check.world.harness import Harness
+from model_check.world.judges.notes import RunSchedule
+from model_check.world.judges.run import WorldRun
+from model_check.world.runs import HarnessRun
+from model_check.world.sources import RunFinding
+from model_check.world.tally import SimilarViolations
 from spec import formats
 from tests.support.answers import flat, replay_in
 from tests.support.page import Page
@@ -46,8 +46,8 @@ def world(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
     monkeypatch.setitem(search.WORLD_RUNS, "quick", len(SEEDS))
-    monkeypatch.setattr("model_check.recorded.threaded.examples.keeping.SHORTENING_RUNS", (0,))
-    monkeypatch.setattr("model_check.recorded.threaded.replay.VARIATIONS", 2)
+    monkeypatch.setattr("model_check.world.examples.keeping.SHORTENING_RUNS", (0,))
+    monkeypatch.setattr("model_check.world.replay.VARIATIONS", 2)
     Path("raft-ref.toml").write_text('[conform]\nadapter = "./adapter"\nseed = 9\n')
     program = tmp_path / "world" / "program"
     target = CommandTarget.of((str(program), "--", "adapter"))
@@ -127,7 +127,7 @@ def test_an_interrupt_blames_neither_the_budget_nor_the_adapter(command, answer,
     def interrupt(*_):
         raise KeyboardInterrupt
 
-    monkeypatch.setattr("model_check.recorded.threaded.batch.Batch._take", interrupt)
+    monkeypatch.setattr("model_check.world.batch.Batch._take", interrupt)
     text = flat(answer(4, command))
     assert text.startswith("inconclusive: stopped by")
     assert "run it again, and let it finish" in text

@@ -4,15 +4,12 @@ import json
 
 import pytest
 
-from model_check.recorded.threaded.sources import Moment, observed_finding
-from model_check.recorded.threaded.world.dependency_bugs import (
-    dependency_bug_of,
-    with_dependency_bug,
-)
-from model_check.recorded.threaded.world.failures import failure_findings, own_frames
-from model_check.recorded.threaded.world.file_calls import DISK_CONDITIONS, file_clues
-from model_check.recorded.threaded.world.notes import StallNote
-from model_check.targets.assertions import failing_functions
+from model_check.building.assertions import failing_functions
+from model_check.world.judges.dependency_bugs import dependency_bug_of, with_dependency_bug
+from model_check.world.judges.failures import failure_findings, own_frames
+from model_check.world.judges.file_calls import DISK_CONDITIONS, file_clues
+from model_check.world.judges.notes import StallNote
+from model_check.world.sources import Moment, observed_finding
 
 FINDING = observed_finding("RESTART-LOG", "", Moment(time=100, line=0, server=1, text=""))
 LOST = {"file": "log", "bytes": 9}

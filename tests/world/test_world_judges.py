@@ -4,10 +4,10 @@ from dataclasses import replace
 
 import pytest
 
-from model_check.recorded.threaded.functions import has_snapshots
-from model_check.recorded.threaded.world.messages import doubted_rules
-from model_check.recorded.threaded.world.story import story_of
-from model_check.targets.errors import TargetError
+from model_check.building.errors import TargetError
+from model_check.world.functions import has_snapshots
+from model_check.world.judges.messages import doubted_rules
+from model_check.world.judges.story import story_of
 from spec.monitor.profiles import profile_named
 from tests.support.wire_scripts import Script, led
 from tests.support.world_runs import WORLD, WorldNotes, healthy

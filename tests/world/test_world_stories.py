@@ -7,12 +7,12 @@ import pytest
 from model_check.conform.answer.threads.story import steps_of
 from model_check.findings.signature import Signature
 from model_check.output.text import key_steps
-from model_check.recorded.threaded.examples.shorten import with_needed_losses, with_shorter_example
-from model_check.recorded.threaded.runs import HarnessRun
-from model_check.recorded.threaded.sources import RunFinding
-from model_check.recorded.threaded.tally import SimilarViolations
-from model_check.recorded.threaded.world.judges import WorldRun
-from model_check.recorded.threaded.world.notes import AimNote, LossNote, RunSchedule
+from model_check.world.examples.shorten import with_needed_losses, with_shorter_example
+from model_check.world.judges.notes import AimNote, LossNote, RunSchedule
+from model_check.world.judges.run import WorldRun
+from model_check.world.runs import HarnessRun
+from model_check.world.sources import RunFinding
+from model_check.world.tally import SimilarViolations
 from tests.support.world_runs import healthy
 
 RUN = {"seed": 0, "inconclusive_reason": "", "reached": {}, "unusual": frozenset()}

@@ -4,13 +4,13 @@ from pathlib import Path
 
 import pytest
 
-from model_check.recorded.threaded.sources import Moment, observed_finding
-from model_check.recorded.threaded.suspects import SHORTENED, weighted_run
-from model_check.recorded.threaded.world.story import StoryEvent
-from model_check.targets.locating.locator import Evidence, Locator
-from model_check.targets.locating.slicing import ProbedStep
-from model_check.targets.probes.table import ProbeTable, SourceProbe
-from model_check.targets.projects.probed_build import ProbedProject
+from model_check.building.probes.table import ProbeTable, SourceProbe
+from model_check.building.projects.probed_build import ProbedProject
+from model_check.locating.locator import Evidence, Locator
+from model_check.locating.slicing import ProbedStep
+from model_check.world.judges.story import StoryEvent
+from model_check.world.sources import Moment, observed_finding
+from model_check.world.suspects import SHORTENED, weighted_run
 
 CODE = {
     "longAgo": "work()",

@@ -5,7 +5,7 @@
 //
 // It knows the solution only by reflection, and uses no language feature newer than Go 1.13,
 // since it is built under the solution's go.mod. The build adds the files of
-// adapters/kits/goroutines/steering, which have record, note and the global lock mu.
+// adapters/kits/world/steering, which have record, note and the global lock mu.
 //
 //	values.go   turns messages into JSON; items.go numbers their entries
 //	calls.go    records each RPC when it is sent, delivered, handled and returned

@@ -4,7 +4,7 @@
 // A seed determines the run. It has several phases of random faults and client calls. Then the
 // faults end, and the cluster must recover. The recording of the messages is called the wire, and a
 // life is one server from a start to its next crash. The build adds the files of
-// kits/goroutines/steering: the network, the recording, the random draws and the global lock mu.
+// kits/world/steering: the network, the recording, the random draws and the global lock mu.
 //
 // README.md lists what is exercised and checked.
 //

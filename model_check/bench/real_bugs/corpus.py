@@ -17,10 +17,10 @@ from typing import Annotated, Literal
 
 import msgspec
 
-from model_check.targets.catalogue import Library, libraries
-from model_check.targets.checkout import Files
-from model_check.targets.errors import TargetError
-from model_check.targets.release import release_files
+from model_check.building.catalogue import Library, libraries
+from model_check.building.checkout import Files
+from model_check.building.errors import TargetError
+from model_check.building.release import release_files
 
 
 class LineEdit(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):

@@ -18,13 +18,13 @@ import msgspec
 from model_check.bench.installations import THIS, BenchFailed, timed
 from model_check.bench.real_bugs.corpus import RealBug, files_with_bug
 from model_check.bench.real_bugs.project import OwnAdapter
+from model_check.building.build import built
+from model_check.building.catalogue import choose
+from model_check.building.checkout import mirror
+from model_check.building.errors import TargetError
+from model_check.building.release import release_files
+from model_check.building.source_code import function_at
 from model_check.output.report import Duration, ReportPart
-from model_check.targets.build import built
-from model_check.targets.catalogue import choose
-from model_check.targets.checkout import mirror
-from model_check.targets.errors import TargetError
-from model_check.targets.release import release_files
-from model_check.targets.source_code import function_at
 
 BugOutcome: TypeAlias = Literal["found", "missed", "inconclusive", "not built"]
 _Json: TypeAlias = dict[str, Any]

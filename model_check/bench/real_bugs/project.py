@@ -18,6 +18,13 @@ import psutil
 
 from model_check.bench.installations import BenchFailed
 from model_check.bench.real_bugs.corpus import RealBug
+from model_check.building.build import built
+from model_check.building.catalogue import choose
+from model_check.building.checkout import Files, read_files
+from model_check.building.errors import TargetError
+from model_check.building.projects.build import build_project
+from model_check.building.projects.file import PROJECT_FILE, Project, read_project
+from model_check.building.release import release_files
 from model_check.output.report import ReportPart
 from model_check.raft.bounds import Bounds
 from model_check.raft.setup import Setup
@@ -27,13 +34,6 @@ from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.setup import AdapterSetup
 from model_check.stepped.simulation.requests import SimulationRequests
 from model_check.stepped.simulation.search import REQUEST_STEPS, SUSPECT, drawn_request
-from model_check.targets.build import built
-from model_check.targets.catalogue import choose
-from model_check.targets.checkout import Files, read_files
-from model_check.targets.errors import TargetError
-from model_check.targets.projects.build import build_project
-from model_check.targets.projects.file import PROJECT_FILE, Project, read_project
-from model_check.targets.release import release_files
 
 ROUNDS = 50
 """The number of requests to each adapter, each with newly drawn settings."""

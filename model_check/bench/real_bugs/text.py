@@ -27,7 +27,8 @@ def results_table(results: Sequence[BugResult]) -> Table:
     header = ["library", "fix", "bug", "consequence", "result", "findings or reason"]
     rows: list[Sequence[str]] = []
     for result in results:
-        bug, details = result.bug, "\n".join(result.details)
+        bug = result.bug
+        details = "\n".join(result.details)
         rows.append(
             [result.library, bug.commit, bug.mechanism, bug.harm, _outcome(result), details]
         )

@@ -11,14 +11,14 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from model_check.bench.real_bugs.corpus import RealBug, select_bugs
+from model_check.building.catalogue import LibraryChoice, choose, libraries
+from model_check.building.errors import TargetError
+from model_check.building.known_bugs import KnownBug
+from model_check.building.loaders.library import load_library
 from model_check.findings.conditions import AFTER
 from model_check.findings.settings import SettingValue
 from model_check.findings.signature import Signature, covering
 from model_check.stepped.protocol.settings import SettingPart
-from model_check.targets.catalogue import LibraryChoice, choose, libraries
-from model_check.targets.errors import TargetError
-from model_check.targets.known_bugs import KnownBug
-from model_check.targets.loaders.library import load_library
 
 
 class BenchTarget(NamedTuple):

@@ -42,10 +42,8 @@ def rates_table(trials: Sequence[TrialResult]) -> Table:
         own = [
             trial for trial in trials if (trial.release, trial.simulates) == (release, simulates)
         ]
-        seconds, simulated = (
-            sum(trial.seconds for trial in own),
-            sum(trial.simulated_steps for trial in own),
-        )
+        seconds = sum(trial.seconds for trial in own)
+        simulated = sum(trial.simulated_steps for trial in own)
         rows.append(
             [
                 release,

@@ -16,17 +16,17 @@ from typing import Any, cast
 from model_check.bench.searches.clock import ProcessorClock
 from model_check.bench.searches.targets import BenchTarget, credited_bug, is_drawn
 from model_check.findings.signature import Baseline, Signature
-from model_check.kernel.deadline import OutOfTime
 from model_check.kernel.explore import without_garbage_collection
 from model_check.output.report import Duration, ReportPart
-from model_check.runs.against.comparison import BaseComparison, RunComparison
-from model_check.runs.against.replay import Occurrence
-from model_check.runs.guided.continuing import ContinuingChecker, ContinuingSearch
-from model_check.runs.guided.large import Stratum
-from model_check.runs.run import Run
+from model_check.simulator.against.comparison import BaseComparison, RunComparison
+from model_check.simulator.against.replay import Occurrence
+from model_check.simulator.guided.continuing import ContinuingChecker, ContinuingSearch
+from model_check.simulator.guided.large import Stratum
+from model_check.simulator.run import Run
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.protocol.settings import SettingPart
 from model_check.stepped.servers.against import AdapterBuild
+from model_check.support.deadline import OutOfTime
 from spec.properties import PROPERTY_NAMES
 
 POLL = 0.5

@@ -103,10 +103,12 @@ def add_command(
     def order() -> str:
         from model_check.cli.cluster.joining import add_locally, await_vote
 
-        admin, local = cluster.admin(), cluster.local()
+        admin = cluster.admin()
+        local = cluster.local()
         if local is None:
             assert number is not None
-            added, text = number, admin.add(number, address or "", promote=not learner)
+            added = number
+            text = admin.add(number, address or "", promote=not learner)
         else:
             added, text = add_locally(local, admin, number, address, promote=not learner)
         return text if wait is None else await_vote(admin, added, wait)

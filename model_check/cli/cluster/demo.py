@@ -11,9 +11,9 @@ from pathlib import Path
 
 import click
 
-from model_check.recorded.traces.files import read_trace
-from model_check.recorded.traces.judge import judge_trace
-from model_check.recorded.traces.verdict import TraceVerdict
+from model_check.trace.files import read_trace
+from model_check.trace.judge import judge_trace
+from model_check.trace.verdict import TraceVerdict
 from raft_ref.cluster.io.client import ClientError, ReplyValue
 from raft_ref.cluster.io.local_cluster import LocalCluster, Member, wait_for
 from raft_ref.cluster.io.session import SessionClient
@@ -158,12 +158,14 @@ class Demo:
 
     def _count(self, is_over: threading.Event) -> tuple[int, float]:
         """Increment a counter until the end; returns how often, and the longest latency."""
-        count, longest = 0, 0.0
+        count = 0
+        longest = 0.0
         with SessionClient(self.cluster.addresses) as client:
             while not is_over.wait(0.005):
                 start = time.monotonic()
                 client.incr("counter")
-                count, longest = count + 1, max(longest, time.monotonic() - start)
+                count = count + 1
+                longest = max(longest, time.monotonic() - start)
         return count, longest
 
     def _add(self) -> Member:

@@ -7,8 +7,8 @@ from contextlib import contextmanager
 
 import click
 
-from raft_ref.entry.installation import how_to_add
-from raft_ref.entry.systems import require
+from raft_ref.support.installation import how_to_add
+from raft_ref.support.systems import require
 
 
 @contextmanager

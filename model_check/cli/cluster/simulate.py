@@ -31,7 +31,8 @@ def run_simulations(
     total = _simulated(series, jobs)
     seconds = monotonic() - start
     if total.answer == "holds":
-        scale, remedy = series.scale, "raise --runs or --seconds"
+        scale = series.scale
+        remedy = "raise --runs or --seconds"
         total.adequacy = cluster_adequacy(
             total.milestones, remedy, allow_untested, servers=scale.servers, traces=scale.traces
         )

@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 
 import click
 
+from model_check.building.projects.file import PROJECT_FILE
 from model_check.cli.options.building import build_session
 from model_check.cli.options.groups import option_field
 from model_check.cli.options.library import LibraryOptions
@@ -14,8 +15,7 @@ from model_check.cli.options.project import project_use
 from model_check.cli.options.values import POSITIVE
 from model_check.stepped.protocol.cluster import Adapter, OptionsRefused
 from model_check.stepped.protocol.process import STEP_TIMEOUT, AdapterFailed
-from model_check.targets.projects.file import PROJECT_FILE
-from raft_ref.entry.systems import require
+from raft_ref.support.systems import require
 
 
 def option_pairs(

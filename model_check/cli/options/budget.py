@@ -12,8 +12,8 @@ from model_check.cli.options.groups import option_field, parameter_field
 from model_check.cli.options.usage import given, refuse
 from model_check.cli.options.values import POSITIVE, CountOption, DurationOption
 from model_check.cli.status_line import announce
-from model_check.kernel.deadline import Deadline
-from raft_ref.entry.systems import require
+from model_check.support.deadline import Deadline
+from raft_ref.support.systems import require
 
 if TYPE_CHECKING:
     from model_check.kernel.explore import Budget

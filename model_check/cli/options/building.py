@@ -10,9 +10,9 @@ from typing import cast
 
 import click
 
+from model_check.building.session import BuildSession
 from model_check.cli.status_line import long_phase
-from model_check.targets.session import BuildSession
-from raft_ref.entry.systems import require
+from raft_ref.support.systems import require
 
 
 def build_session() -> BuildSession:

@@ -15,8 +15,8 @@ from model_check.cli.output import readable
 from model_check.cli.output_files import OutputFile
 from model_check.inputs.finding import files_in, hidden_in
 from model_check.output.files.kinds import PAGE, REPORT, OutputKind
-from raft_ref.files.errors import InputError
-from raft_ref.files.text import listed
+from raft_ref.support.errors import InputError
+from raft_ref.support.text import listed
 
 if TYPE_CHECKING:
     from model_check.explain.runs import Rendering

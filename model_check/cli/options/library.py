@@ -17,19 +17,19 @@ from typing import Any
 
 import click
 
+from model_check.building.build import TOOLCHAINS
+from model_check.building.catalogue import Library, LibraryChoice, choose, libraries
+from model_check.building.errors import TargetError
+from model_check.building.known_bugs import known_bugs_of
+from model_check.building.loaders.command import load_command
+from model_check.building.loaders.library import load_library
+from model_check.building.loaders.project import load_project
+from model_check.building.target import Target
 from model_check.cli.options.groups import option_field, parameter_field
 from model_check.cli.options.project import project_use, use_project_file
 from model_check.cli.verbose import is_verbose
 from model_check.output.rows import as_rows, count
 from model_check.output.text import WIDTH
-from model_check.targets.build import TOOLCHAINS
-from model_check.targets.catalogue import Library, LibraryChoice, choose, libraries
-from model_check.targets.errors import TargetError
-from model_check.targets.known_bugs import known_bugs_of
-from model_check.targets.loaders.command import load_command
-from model_check.targets.loaders.library import load_library
-from model_check.targets.loaders.project import load_project
-from model_check.targets.target import Target
 
 
 class _LibraryOption(click.Option):

@@ -10,8 +10,8 @@ from typing import Any, TypeVar
 
 import click
 
-from raft_ref.files.documents import read_text, read_toml
-from raft_ref.files.errors import InputError
+from raft_ref.support.documents import read_text, read_toml
+from raft_ref.support.errors import InputError
 from spec.monitor.profiles import (
     PROJECT_TABLE,
     Profile,
@@ -50,7 +50,8 @@ def _from_standard_input(ctx: click.Context | None) -> Profile:
     """Read a profile from standard input. It is kept in a file, since workers open it by name."""
     directory = TemporaryDirectory()
     (ctx or click.get_current_context()).find_root().call_on_close(directory.cleanup)
-    path, lock = Path(directory.name, "standard-input"), lock_of(Path(OWN_FILE))
+    path = Path(directory.name, "standard-input")
+    lock = lock_of(Path(OWN_FILE))
     path.write_text(read_text(Path("-")), "utf-8")
     if lock.is_file():
         shutil.copy(lock, lock_of(path))

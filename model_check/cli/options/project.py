@@ -18,12 +18,12 @@ from typing import Any
 import click
 from msgspec import structs
 
+from model_check.building.catalogue import as_folder, choose
+from model_check.building.errors import TargetError
+from model_check.building.known_bugs import known_bugs_of
+from model_check.building.projects.file import Project, find_project
 from model_check.cli.options.profile import has_profile
 from model_check.cli.options.usage import given
-from model_check.targets.catalogue import as_folder, choose
-from model_check.targets.errors import TargetError
-from model_check.targets.known_bugs import known_bugs_of
-from model_check.targets.projects.file import Project, find_project
 from spec.monitor.profiles import PROFILES
 
 _PARAMETERS = {
@@ -67,7 +67,8 @@ def project_use() -> ProjectUse:
 
 def chosen(*names: str) -> list[str]:
     """Like `given`, but also names the parameters that the project file sets."""
-    use, keys = project_use(), {name: key for key, name in _PARAMETERS.items()}
+    use = project_use()
+    keys = {name: key for key, name in _PARAMETERS.items()}
     in_file = (f"{keys.get(name, name)} in {use.file}" for name in names if name in use.defaults)
     return [*given(*names), *in_file]
 
@@ -135,7 +136,8 @@ def _names_another(project: Project, parsed: Mapping[str, Any], command: list[st
     if table.adapter:
         is_there = Path.cwd() == project.directory
         return not is_there or command != shlex.split(table.adapter, comments=True)
-    values, library = _values(project), parsed.get("library_name", "")
+    values = _values(project)
+    library = parsed.get("library_name", "")
     library = as_folder(os.path.relpath(library)) if "/" in library else library
     source = parsed.get("source") and os.path.relpath(parsed["source"])
     return bool(table.library) and (library, source) != (values["library"], values.get("source"))

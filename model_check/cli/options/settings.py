@@ -69,7 +69,8 @@ def _option_from(name: str, declared: Option, kind: object, default: object) -> 
         return click.option(f"--{flag}", default=default, help=declared.help)
     of_type: click.Choice[str] | CountOption | None
     if kind in (bool, bool | None):
-        flag, of_type = f"{flag}/--no-{flag}", None
+        flag = f"{flag}/--no-{flag}"
+        of_type = None
     elif declared.choices:
         of_type = click.Choice(declared.choices)
     else:

@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from math import ceil
 
+from model_check.building.target import target_of
 from model_check.conform.answer.failure import failure_replay, remedy_row
 from model_check.explain.commands import describe_command
 from model_check.output.answer import Answer, Row, Section
@@ -20,7 +21,6 @@ from model_check.stepped.protocol.declarations import PARTIAL_FINGERPRINTS
 from model_check.stepped.protocol.settings import SettingPart
 from model_check.stepped.self_test.checks import CHECKS, SelfTest
 from model_check.stepped.self_test.visibility import Visibility
-from model_check.targets.target import target_of
 
 _HIDDEN_WITHOUT = {"answers": "wrong answers to clients' writes"}
 """The behaviour that is unchecked without each optional field on which no mutant depends."""

@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Literal
 
+from model_check.building.library_part import CheckedLibrary
+from model_check.building.target import target_of
 from model_check.output.report import Count, Report, ReportPart, part_from
 from model_check.stepped.self_test.checks import SelfTest, SelfTestVerdict
 from model_check.stepped.self_test.repeating import AdapterCheck
 from model_check.stepped.self_test.visibility import Visibility
-from model_check.targets.library_part import CheckedLibrary
-from model_check.targets.target import target_of
 
 
 class AdapterFaultPart(ReportPart, frozen=True, kw_only=True):

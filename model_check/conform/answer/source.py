@@ -11,6 +11,7 @@ from dataclasses import replace
 from itertools import groupby
 from typing import Any
 
+from model_check.building.target import Target
 from model_check.conform.outcome import CheckOutcome
 from model_check.explain.notes import Note
 from model_check.findings.grouping import ViolationGroup
@@ -18,8 +19,7 @@ from model_check.findings.known import known_text
 from model_check.findings.location import CauseLocation
 from model_check.output.answer import Cause, Row, SourceLine
 from model_check.output.rows import count
-from model_check.targets.target import Target
-from raft_ref.files.text import listed
+from raft_ref.support.text import listed
 
 MOST_PLACES = 8
 """The ranges of unreached lines that the caveat names. The note has all."""

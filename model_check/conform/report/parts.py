@@ -136,7 +136,8 @@ def against_part(base: BaseResult | None) -> AgainstPart | None:
 
 def finding_part(setup: AdapterSetup, finding: ReplayedViolation) -> FindingPart:
     """Return a finding as a part of a report, with a schedule that replays it."""
-    moments, settings = finding.run.moments, settings_of(finding.run.initial)
+    moments = finding.run.moments
+    settings = settings_of(finding.run.initial)
     return FindingPart(
         property=finding.violation.property,
         explanation=finding.violation.explanation,

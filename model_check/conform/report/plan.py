@@ -7,6 +7,9 @@ from collections.abc import Mapping, Sequence
 from functools import partial
 from typing import Literal
 
+from model_check.building.coverage.meter import CodeCoverage
+from model_check.building.library_part import CheckedLibrary
+from model_check.building.target import target_of
 from model_check.conform.report.parts import (
     AcceptedPart,
     AdapterCommand,
@@ -31,9 +34,6 @@ from model_check.stepped.confirming.finding import ReplayedViolation
 from model_check.stepped.play.campaign import Campaign
 from model_check.stepped.play.selection import ScheduleKind
 from model_check.stepped.setup import ConformanceVerdict
-from model_check.targets.coverage.meter import CodeCoverage
-from model_check.targets.library_part import CheckedLibrary
-from model_check.targets.target import target_of
 
 
 class AdapterCausePart(CausePart, frozen=True, kw_only=True):

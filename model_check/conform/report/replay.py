@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Literal
 
+from model_check.building.library_part import CheckedLibrary
+from model_check.building.target import target_of
 from model_check.conform.report.parts import AcceptedPart, FindingPart, finding_or_none
 from model_check.findings.availability import AvailabilityLimit
 from model_check.findings.location import CauseLocation
@@ -12,8 +14,6 @@ from model_check.output.report import Count, Names, Positive, Report, part_from
 from model_check.stepped.confirming.result import ReplayResult
 from model_check.stepped.protocol.schedule import ScheduledAction, encode_action
 from model_check.stepped.schedules.interpreter import PlayedSchedule, ScheduleVerdict
-from model_check.targets.library_part import CheckedLibrary
-from model_check.targets.target import target_of
 
 
 class ScheduleReport(Report, frozen=True, kw_only=True):

@@ -8,6 +8,8 @@ from typing import Annotated, Literal
 import msgspec
 from msgspec import Meta
 
+from model_check.building.library_part import CheckedLibrary
+from model_check.building.target import target_of
 from model_check.conform.report.parts import (
     AcceptedPart,
     AdapterCommand,
@@ -36,8 +38,6 @@ from model_check.stepped.exploring.exploration import Conformance
 from model_check.stepped.play.campaign import Campaign
 from model_check.stepped.play.selection import ScheduleKind
 from model_check.stepped.setup import ConformanceVerdict
-from model_check.targets.library_part import CheckedLibrary
-from model_check.targets.target import target_of
 
 Shortfalls = Annotated[
     Sequence[Shortfall], Meta(description="If there are any, the verdict is `inconclusive`.")
@@ -172,7 +172,8 @@ def conform_report(result: Conformance) -> ExploredReport:
 
 def campaign_report(campaign: Campaign) -> CampaignReport:
     """Return the report of ``conform play``."""
-    selection, progress = campaign.selection, campaign.progress
+    selection = campaign.selection
+    progress = campaign.progress
     return part_from(
         CampaignReport,
         progress,

@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Literal
 
+from model_check.building.coverage.meter import CodeCoverage
+from model_check.building.library_part import CheckedLibrary
 from model_check.conform.answer.source import source_notes
 from model_check.conform.answer.threads import replay_of
 from model_check.conform.answer.threads.scope import checks_left_out, faults_left_out, judges_of
@@ -19,12 +21,10 @@ from model_check.findings.location import CauseLocation
 from model_check.findings.promises import LibraryPromise
 from model_check.findings.settings import SettingValue, changed_settings
 from model_check.output.report import Count, Report, ReportPart
-from model_check.recorded.threaded.sources import FindingSource
-from model_check.recorded.threaded.tally import SimilarViolations, runs_of
-from model_check.recorded.threaded.world.notes import LeftOut
-from model_check.recorded.threaded.world.records import Difference
-from model_check.targets.coverage.meter import CodeCoverage
-from model_check.targets.library_part import CheckedLibrary
+from model_check.world.judges.notes import LeftOut
+from model_check.world.judges.records import Difference
+from model_check.world.sources import FindingSource
+from model_check.world.tally import SimilarViolations, runs_of
 
 
 class ThreadedCause(ReportPart, frozen=True, kw_only=True):
@@ -172,7 +172,8 @@ def _scope_part(work: ThreadedWork) -> ThreadedScope | None:
 def _cause_part(
     cause: ViolationGroup[SimilarViolations], outcome: ThreadedOutcome
 ) -> ThreadedCause:
-    group, finding = cause.worst, cause.worst.finding
+    group = cause.worst
+    finding = cause.worst.finding
     files = {judge: str(path) for judge, path in group.run.files.items()}
     replay = replay_of(outcome, group)
     return ThreadedCause(

@@ -19,7 +19,6 @@ import numpy as np
 import ray
 
 from model_check.kernel.contracts import T
-from model_check.kernel.deadline import Deadline
 from model_check.kernel.distributed.increments import TableIncrement, TableReplica
 from model_check.kernel.engine.ancestors import TargetRows
 from model_check.kernel.engine.buffers import worker_buffers
@@ -29,7 +28,8 @@ from model_check.kernel.engine.storage import StorageBudget
 from model_check.kernel.engine.tables import distinct_misses
 from model_check.kernel.engine.workers import WorkerSetup, expand_batch, predecessors_in
 from model_check.kernel.explore import Budget
-from model_check.kernel.machine import memory_limit, memory_used
+from model_check.support.deadline import Deadline
+from model_check.support.machine import memory_limit, memory_used
 
 
 class Parcel(NamedTuple):

@@ -23,10 +23,10 @@ from typing import Any
 
 import psutil
 
-from model_check.kernel.deadline import Deadline, interrupts_deferred
 from model_check.kernel.distributed import launcher, watchdog
-from model_check.kernel.machine import cores
-from model_check.kernel.worker_processes import LOSS, ClusterUnavailable, RayMissing, WorkerLost
+from model_check.support.deadline import Deadline, interrupts_deferred
+from model_check.support.machine import cores
+from model_check.support.worker_processes import LOSS, ClusterUnavailable, RayMissing, WorkerLost
 
 POLL_INTERVAL = 0.1
 """Seconds between two checks of the deadline."""

@@ -31,8 +31,8 @@ from model_check.kernel.engine.storage import (
 from model_check.kernel.engine.tables import distinct_misses
 from model_check.kernel.engine.workers import AnyTables, ExpandedBatch, WorkerSetup
 from model_check.kernel.explore import Budget, Figures
-from model_check.kernel.machine import memory_used
-from model_check.kernel.worker_processes import LOSS, ClusterUnavailable, WorkerLost
+from model_check.support.machine import memory_used
+from model_check.support.worker_processes import LOSS, ClusterUnavailable, WorkerLost
 
 
 class RemotePartition(StoredStates):

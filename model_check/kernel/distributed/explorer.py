@@ -17,7 +17,7 @@ from model_check.kernel.explore import UNLIMITED, Budget, Exploration, Figures, 
 from model_check.kernel.network import Q
 from model_check.kernel.node import M
 from model_check.kernel.system import System
-from model_check.kernel.worker_processes import LOSS
+from model_check.support.worker_processes import LOSS
 from spec.property_forms import E, H, O, S
 
 BATCH_FACTOR = 8

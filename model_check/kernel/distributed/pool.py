@@ -16,7 +16,6 @@ from threading import Event
 from typing import Any, cast
 
 from model_check.kernel.contracts import T
-from model_check.kernel.deadline import Deadline, interrupts_deferred
 from model_check.kernel.distributed.connection import (
     answers,
     connected,
@@ -25,6 +24,7 @@ from model_check.kernel.distributed.connection import (
     restore_environment,
     start_actors,
 )
+from model_check.support.deadline import Deadline, interrupts_deferred
 
 RETRIES = 3
 """How often a call is repeated after the loss of its worker. Then it raises `WorkerLost`."""
@@ -100,7 +100,7 @@ def actor_pool(
     initializer: Callable[[], None] | None = None,
     deadline: Deadline | None = None,
 ) -> Iterator[ActorExecutor]:
-    """As `model_check.kernel.worker_processes.workers`; by default, one for each processor.
+    """As `model_check.support.worker_processes.workers`; by default, one for each processor.
 
     Raises:
         ClusterUnavailable, OutOfTime: as `connected` does.

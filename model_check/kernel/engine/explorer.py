@@ -14,7 +14,6 @@ from itertools import islice
 
 from model_check.kernel.checkpoints import CheckpointDirectory, opened
 from model_check.kernel.contracts import ContractError
-from model_check.kernel.deadline import Deadline
 from model_check.kernel.engine.prepared import prepare, source_stamp
 from model_check.kernel.engine.resuming import changed_system, saved_mark
 from model_check.kernel.engine.search import CompiledSearch, EngineOptions
@@ -31,7 +30,8 @@ from model_check.kernel.explore import (
 from model_check.kernel.network import Q
 from model_check.kernel.node import M
 from model_check.kernel.system import System
-from model_check.kernel.worker_processes import LOSS, WorkerLost
+from model_check.support.deadline import Deadline
+from model_check.support.worker_processes import LOSS, WorkerLost
 from spec.property_forms import E, H, O, S
 
 MOST_NODES = 255

@@ -17,9 +17,9 @@ from pathlib import Path
 
 import numba
 
-from model_check.kernel.deadline import Deadline
 from model_check.kernel.engine.compiled import FUNCTIONS
 from model_check.kernel.explore import COMPILING
+from model_check.support.deadline import Deadline
 
 _CHILD = """
 import sys

@@ -40,12 +40,12 @@ from model_check.kernel.explore import (
     without_garbage_collection,
 )
 from model_check.kernel.forgetting import DropPolicy
-from model_check.kernel.machine import cores
 from model_check.kernel.network import Q
 from model_check.kernel.node import M
-from model_check.kernel.stop_reason import StopReason, out_of_states
 from model_check.kernel.system import System
-from model_check.kernel.worker_processes import LOSS, WorkerLost
+from model_check.support.machine import cores
+from model_check.support.stop_reason import StopReason, out_of_states
+from model_check.support.worker_processes import LOSS, WorkerLost
 from spec.property_forms import E, H, O, S
 
 BATCH = 1 << 14

@@ -30,8 +30,8 @@ from model_check.kernel.engine.insertion import (
 from model_check.kernel.engine.layout import NO_PARENT, Buffers
 from model_check.kernel.engine.packing import PackedRows, pack, unpack
 from model_check.kernel.explore import Budget
-from model_check.kernel.machine import describe_memory_limit, memory_limit, memory_used, reservable
-from model_check.kernel.stop_reason import StopReason
+from model_check.support.machine import describe_memory_limit, memory_limit, memory_used, reservable
+from model_check.support.stop_reason import StopReason
 
 SPARE_DISK = 1 << 28
 """The bytes that are left free on a disk."""

@@ -34,7 +34,7 @@ from model_check.kernel.engine.storage import (
 )
 from model_check.kernel.engine.tables import Tables
 from model_check.kernel.explore import Budget, Figures
-from model_check.kernel.machine import memory_used
+from model_check.support.machine import memory_used
 
 A = TypeVar("A")
 T = TypeVar("T")

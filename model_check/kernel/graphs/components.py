@@ -9,8 +9,8 @@ from __future__ import annotations
 
 import numpy as np
 
-from model_check.kernel.deadline import interrupts_deferred
 from model_check.kernel.graphs.graph import IntVector, MarkedGraph
+from model_check.support.deadline import interrupts_deferred
 
 SMALL = 5_000
 """The most edges of a graph for which the compiled code is not loaded."""

@@ -18,7 +18,7 @@ from numpy.typing import NDArray
 
 from model_check.kernel.explore import UNLIMITED, Budget
 from model_check.kernel.interning import Numbering
-from model_check.kernel.stop_reason import StopReason
+from model_check.support.stop_reason import StopReason
 
 V = TypeVar("V", bound=Hashable)
 

@@ -17,7 +17,6 @@ from typing import Generic, cast
 
 from model_check.kernel.actions import Deliver
 from model_check.kernel.contracts import ContractError
-from model_check.kernel.deadline import REPLAY_GRACE
 from model_check.kernel.explore import (
     UNLIMITED,
     Budget,
@@ -28,11 +27,9 @@ from model_check.kernel.explore import (
     without_garbage_collection,
 )
 from model_check.kernel.interning import InternedSystem
-from model_check.kernel.machine import describe_memory_limit, memory_limit, memory_used
 from model_check.kernel.monitor import Violation
 from model_check.kernel.network import Network, Q
 from model_check.kernel.node import M
-from model_check.kernel.stop_reason import out_of_states
 from model_check.kernel.symbolic.control import (
     MOST_SYMBOLIC_NODES,
     ControlGraph,
@@ -43,6 +40,9 @@ from model_check.kernel.symbolic.diagrams import ALL_IDLE, NO_VECTORS, Vectors
 from model_check.kernel.symbolic.links import LOSS
 from model_check.kernel.symbolic.runs import run_within
 from model_check.kernel.system import System
+from model_check.support.deadline import REPLAY_GRACE
+from model_check.support.machine import describe_memory_limit, memory_limit, memory_used
+from model_check.support.stop_reason import out_of_states
 from spec.property_forms import E, H, O, S
 
 SPARE_VERTICES = 1 << 19

@@ -15,8 +15,8 @@ import msgspec
 
 from model_check.linearizability.jepsen.edn_values import as_text, atom
 from model_check.linearizability.jepsen.events import NEMESIS, JepsenEvent
-from raft_ref.files.errors import InputError
-from raft_ref.files.text import shortened
+from raft_ref.support.errors import InputError
+from raft_ref.support.text import shortened
 
 
 class JepsenCall(msgspec.Struct, gc=False):

@@ -16,8 +16,8 @@ from collections.abc import Iterable, Iterator
 from typing import Any
 
 from model_check.linearizability.jepsen.edn_values import as_text, atom, string, tagged
-from raft_ref.files.errors import TOO_DEEP
-from raft_ref.files.limits import MAX_LINE, MAX_NESTING, size
+from raft_ref.support.errors import TOO_DEEP
+from raft_ref.support.limits import MAX_LINE, MAX_NESTING, size
 
 _TOKEN = re.compile(
     r"""[\s,\x1a]*+(

@@ -43,7 +43,7 @@ from model_check.linearizability.stores.replay import (
 from model_check.linearizability.stores.search import DeadEnd, StoreSearch
 from model_check.linearizability.stores.sets import set_harms, set_order
 from model_check.linearizability.stores.steps import is_read, steps_of
-from raft_ref.files.text import listed
+from raft_ref.support.text import listed
 
 _FEW = 32
 """With more answers on a key, the obvious orders are tried first. If one is wrong, that mostly

@@ -13,7 +13,7 @@ from typing import Any
 
 from model_check.linearizability.format import InsertLine, MembersLine
 from model_check.linearizability.stores.search import DeadEnd
-from raft_ref.files.text import listed
+from raft_ref.support.text import listed
 
 
 def set_order(lines: Sequence[Any], count: int) -> list[int] | DeadEnd:

@@ -16,18 +16,18 @@ from typing import Any
 
 from model_check.findings.promises import is_promise
 from model_check.findings.signature import covering
-from model_check.kernel.deadline import Deadline
 from model_check.plan.adapter.results import search_finding
 from model_check.plan.adapter.setups import setup_like
 from model_check.plan.results import SearchFinding
-from model_check.runs.run import Run
-from model_check.runs.shorten import shortened
+from model_check.simulator.run import Run
+from model_check.simulator.shorten import shortened
 from model_check.stepped.confirming.finding import ReplayedViolation
 from model_check.stepped.confirming.signatures import signatures_of
 from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.servers.against import ComparedFinding, compare_finding
 from model_check.stepped.servers.confirmation import repeated_on
 from model_check.stepped.setup import AdapterSetup
+from model_check.support.deadline import Deadline
 from spec.monitor.checker import RuleChecker
 
 
@@ -37,7 +37,8 @@ def with_accepted_breaches(
     """Return ``finding`` with its signatures, `is_old` and `accepted_breaches` filled in from the
     baseline and the base of ``setup``. It then names the first broken rule that is not accepted."""
     found = finding.counterexample
-    signatures, compared = signatures_of(found, checker), ComparedFinding(finding.is_old, ())
+    signatures = signatures_of(found, checker)
+    compared = ComparedFinding(finding.is_old, ())
     if setup.base and not finding.is_old:
         with setup.base.deadline.finishing():
             like_run = setup_like(setup, found.run.initial)

@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 from functools import cached_property
 
 from model_check.adequacy import Adequacy
+from model_check.building.target import target_of
 from model_check.plan.plan import with_scenes
 from model_check.plan.runs import CLIENTS, DISKS
 from model_check.plan.search import Depth, PlannedSearch
@@ -25,9 +26,8 @@ from model_check.stepped.self_test.visibility import visibility
 from model_check.stepped.servers.adapter import provided_events
 from model_check.stepped.setup import AdapterSetup, unjudged
 from model_check.stepped.simulation.search import can_simulate
-from model_check.targets.target import target_of
 from raft_ref import ContactLost
-from raft_ref.files.text import printable
+from raft_ref.support.text import printable
 from spec.milestones import RaftMilestone, reachable_milestones
 from spec.observation.key_value import KEY_VALUE
 
@@ -47,7 +47,8 @@ class DeclaredSubject(Subject[ReplayedViolation]):
     kind = "adapter"
 
     def __post_init__(self) -> None:
-        self.profile, self.network = self.given.profile, self.given.space.network
+        self.profile = self.given.profile
+        self.network = self.given.space.network
         self.baseline, self.base = self.given.baseline, self.given.base
         self._has_disk = "disk" not in self.tested.hidden
         self.features = self.given.features.union([ASYNC_DISK] if self._has_disk else [])
@@ -65,7 +66,8 @@ class DeclaredSubject(Subject[ReplayedViolation]):
 
     def plan(self, depth: Depth) -> tuple[PlannedSearch, ...]:
         """Return the searches of its check at ``depth``; shorter, if a share is declared."""
-        searches, target = super().plan(depth), target_of(self.given.adapter)
+        searches = super().plan(depth)
+        target = target_of(self.given.adapter)
         if self._has_disk_faults and searches:
             searches = with_scenes(searches, DISKS, depth, self.fixed_servers)
         if KEY_VALUE in self.init.features and searches:

@@ -20,24 +20,28 @@ from model_check.encoding.messages import AdapterMessage
 from model_check.findings.availability import AvailabilityLimit
 from model_check.findings.lasting_fault import SURVIVES
 from model_check.findings.stall import PROGRESS
-from model_check.kernel.deadline import Deadline
 from model_check.kernel.explore import without_garbage_collection
 from model_check.plan.adapter.results import confirmed_search_finding
 from model_check.plan.results import SearchFinding, SearchResult
 from model_check.plan.search import LastingFaultRuns
 from model_check.plan.subject import Subject
-from model_check.runs.availability.scenarios import Scenario, directed_scenarios, random_scenario
-from model_check.runs.availability.search import NO_START, LastingFaultSearch
-from model_check.runs.failures import MOST_WASTE, TOO_MANY
-from model_check.runs.healing.lasting.guarantees import promise_against, why_promised
-from model_check.runs.healing.lasting.phase import why_impossible
-from model_check.runs.healing.phase import lacking
-from model_check.runs.run import Run
+from model_check.simulator.availability.scenarios import (
+    Scenario,
+    directed_scenarios,
+    random_scenario,
+)
+from model_check.simulator.availability.search import NO_START, LastingFaultSearch
+from model_check.simulator.failures import MOST_WASTE, TOO_MANY
+from model_check.simulator.healing.lasting.guarantees import promise_against, why_promised
+from model_check.simulator.healing.lasting.phase import why_impossible
+from model_check.simulator.healing.phase import lacking
+from model_check.simulator.run import Run
 from model_check.stepped.confirming.finding import ReplayedViolation
 from model_check.stepped.protocol.settings import DEFAULTS, free_settings, preset_names
 from model_check.stepped.schedules.limits import limit_in
 from model_check.stepped.servers.adapter import MOST_REFUSED_SETTINGS, AdapterServers
 from model_check.stepped.servers.settings import uniform_settings
+from model_check.support.deadline import Deadline
 
 _Trial: TypeAlias = tuple[AdapterServers, Scenario]
 
@@ -67,7 +71,8 @@ def lasting_fault_result(
         return SearchResult.skipped(planned, "no majority remains under a fault")
     search = LastingFaultSearch[AdapterMessage](deadline.check, subject.base)
     trials = _Trials(servers, planned.seed_from(subject.seed))
-    findings, limits = list[SearchFinding[ReplayedViolation]](), list[AvailabilityLimit]()
+    findings = list[SearchFinding[ReplayedViolation]]()
+    limits = list[AvailabilityLimit]()
 
     def finding_of(run: Run[AdapterMessage]) -> SearchFinding[ReplayedViolation]:
         with deadline.finishing():

@@ -6,14 +6,14 @@ import time
 from collections.abc import Callable, Iterator, Sequence
 
 from model_check.encoding.messages import AdapterMessage
-from model_check.kernel.deadline import Deadline
-from model_check.runs.guided.continuing import ContinuingSearch
-from model_check.runs.guided.large import Stratum
-from model_check.runs.run import Run
+from model_check.simulator.guided.continuing import ContinuingSearch
+from model_check.simulator.guided.large import Stratum
+from model_check.simulator.run import Run
 from model_check.stepped.confirming.memoized_monitor import MemoizedMonitor
 from model_check.stepped.play.campaign import PLAYING, Campaign, CampaignProgress, campaign_of
 from model_check.stepped.play.player import Player, Script
 from model_check.stepped.play.selection import RunSelection, SelectedRun, jobs
+from model_check.support.deadline import Deadline
 
 
 class PlayedSearch(ContinuingSearch[AdapterMessage]):
@@ -33,8 +33,11 @@ class PlayedSearch(ContinuingSearch[AdapterMessage]):
         first_only: bool,
     ) -> None:
         super().__init__(player.servers, str(selection.seed), before_each)
-        self._selection, self._first_only = selection.for_setup(player.setup), first_only
-        self._player, self._deadline, self._progress = player, deadline, CampaignProgress()
+        self._selection = selection.for_setup(player.setup)
+        self._first_only = first_only
+        self._player = player
+        self._deadline = deadline
+        self._progress = CampaignProgress()
         self._start = self._begin(player.servers)
 
     def campaign(self) -> Campaign:
@@ -55,7 +58,8 @@ class PlayedSearch(ContinuingSearch[AdapterMessage]):
 
     def _play(self, script: Script) -> Run[AdapterMessage]:
         """Play ``script`` from the initial state, count its coverage, and return the run."""
-        started, run = time.monotonic(), self._start.resume()
+        started = time.monotonic()
+        run = self._start.resume()
         with self._deadline.phase(PLAYING):
             driver = self._player.perform(script, run, self._before_each, self._goes_on_after)
         self._progress.add(driver.coverage)

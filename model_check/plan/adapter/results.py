@@ -12,7 +12,7 @@ from model_check.findings.stall import Stall
 from model_check.plan.results import SearchFinding, SearchResult
 from model_check.plan.search import PlannedSearch, PlayedSchedules
 from model_check.raft.vacuity import NO_COMMIT
-from model_check.runs.run import Run
+from model_check.simulator.run import Run
 from model_check.stepped.confirming.finding import ReplayedViolation
 from model_check.stepped.coverage import Untested
 from model_check.stepped.exploring.exploration import Conformance

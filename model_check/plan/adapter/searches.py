@@ -19,10 +19,8 @@ from functools import partial
 from math import ceil
 
 from model_check.encoding.messages import AdapterMessage
-from model_check.kernel.deadline import Deadline
 from model_check.kernel.explore import Budget
 from model_check.kernel.means import Means
-from model_check.kernel.stop_reason import limit_of
 from model_check.plan.adapter.lasting import lasting_fault_result
 from model_check.plan.adapter.played import PlayedSearch
 from model_check.plan.adapter.results import confirmed_search_finding, search_finding, search_result
@@ -45,10 +43,10 @@ from model_check.plan.search import (
 )
 from model_check.plan.subject import Subject
 from model_check.raft.bounds import ASYNC_DISK, Bounds
-from model_check.runs.controls import control_results
-from model_check.runs.guided.continuing import ContinuingSearch
-from model_check.runs.guided.disks import DiskSearch
-from model_check.runs.guided.large import Stratum
+from model_check.simulator.controls import control_results
+from model_check.simulator.guided.continuing import ContinuingSearch
+from model_check.simulator.guided.disks import DiskSearch
+from model_check.simulator.guided.large import Stratum
 from model_check.stepped.confirming.finding import ReplayedViolation
 from model_check.stepped.confirming.reader import StepReader
 from model_check.stepped.exploring.exploration import NEEDED, conform
@@ -69,6 +67,8 @@ from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.servers.caching import CachingServers
 from model_check.stepped.setup import AdapterSetup, unjudged
 from model_check.stepped.simulation.search import SimulationSearch, can_simulate
+from model_check.support.deadline import Deadline
+from model_check.support.stop_reason import limit_of
 from raft_ref import ClientRequest, Leader
 from raft_ref.features import MEMBERSHIP
 
@@ -162,7 +162,8 @@ class AdapterSearches:
             if self.subject.base:
                 self.subject.base.begin(Deadline())
             given = servers, planned.seed_from(self.subject.seed), before_each
-            simulated, sized = _simulated_steps(planned, servers), self._sized(planned)
+            simulated = _simulated_steps(planned, servers)
+            sized = self._sized(planned)
             kind = DiskSearch if isinstance(planned, DiskRuns) else ContinuingSearch
             search = SimulationSearch(*given, simulated) if simulated else kind(*given)
             yield search, sized.steps, strata_of(sized)
@@ -187,9 +188,11 @@ class AdapterSearches:
         says so."""
         voters = search.bounds.voters if self.subject.features & MEMBERSHIP else None
         setup = setup_for(self.setup, replace(search.bounds, voters=voters), ignored)
-        usual, remark = setup_for(self.setup, self.setup.space.bounds, ignored), None
+        usual = setup_for(self.setup, self.setup.space.bounds, ignored)
+        remark = None
         is_wide = isinstance(search, LargeRuns) and WIDE_LIMITS in self.init.provided
-        setup, usual = setup.widened(is_wide), usual.widened(is_wide)
+        setup = setup.widened(is_wide)
+        usual = usual.widened(is_wide)
         needs_two = (
             ASYNC_DISK in self.subject.features and SOLE_VOTER_WAITS not in self.init.provided
         )

@@ -7,7 +7,7 @@ from dataclasses import replace
 
 from model_check.raft.age import age_of
 from model_check.raft.bounds import Bounds
-from model_check.runs.consequences.guides import ClusterShape, shape_of
+from model_check.simulator.consequences.guides import ClusterShape, shape_of
 from model_check.stepped.setup import AdapterSetup, with_features
 from raft_ref import NodeState
 from spec.properties import PROPERTY_NAMES

@@ -22,7 +22,6 @@ from typing import Any, Protocol, Self, cast
 from model_check.encoding.messages import AdapterMessage
 from model_check.findings.crashes import failure_key
 from model_check.findings.signature import Signature, covering
-from model_check.kernel.deadline import Deadline, OutOfTime, enforced
 from model_check.kernel.monitor import TOTALITY
 from model_check.kernel.node import ExternalFailure
 from model_check.plan.adapter.accepted import (
@@ -37,10 +36,10 @@ from model_check.plan.adapter.setups import setup_like
 from model_check.plan.results import SearchFinding, SearchResult
 from model_check.plan.search import ExhaustiveSearch, PlannedSearch
 from model_check.plan.subject import NONDETERMINISM, ObservedRun
-from model_check.runs.against.comparison import BaseComparison
-from model_check.runs.consequences.guides import ClusterShape
-from model_check.runs.guided.variants import VariantRun
-from model_check.runs.run import Run
+from model_check.simulator.against.comparison import BaseComparison
+from model_check.simulator.consequences.guides import ClusterShape
+from model_check.simulator.guided.variants import VariantRun
+from model_check.simulator.run import Run
 from model_check.stepped.confirming.determinism import NotDeterministic, diagnosed
 from model_check.stepped.confirming.fallbacks import first_breach, is_cleared
 from model_check.stepped.confirming.finding import (
@@ -55,7 +54,8 @@ from model_check.stepped.self_test.checks import self_test
 from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.servers.against import compare_finding
 from model_check.stepped.setup import AdapterSetup
-from raft_ref.files.text import printable
+from model_check.support.deadline import Deadline, OutOfTime, enforced
+from raft_ref.support.text import printable
 from spec.monitor.checker import RuleChecker
 from spec.monitor.fallbacks import open_question
 from spec.monitor.profiles import REPLACING, Profile
@@ -105,7 +105,8 @@ class AdapterSubject(DeclaredSubject):
         super().learn_from(other)
         self.on_sight = other.on_sight and self.on_sight
         if self.is_deterministic and not other.is_deterministic:
-            self.failure, self.is_deterministic = other.failure, False
+            self.failure = other.failure
+            self.is_deterministic = False
         self.failure = self.failure or other.failure
         self._has_old_crash_in_self_test |= other._has_old_crash_in_self_test
 
@@ -116,7 +117,8 @@ class AdapterSubject(DeclaredSubject):
             return
         cause = diagnosed(failed)
         if isinstance(cause, NotDeterministic):
-            self.failure, self.is_deterministic = cause, False
+            self.failure = cause
+            self.is_deterministic = False
             deadline.interrupted(OutOfTime(NONDETERMINISM))
         elif self.failure is failed:
             self.failure = cause  # so that it is not diagnosed again
@@ -249,7 +251,8 @@ class AdapterSubject(DeclaredSubject):
             return finding
         # The run is posed as a variant, so that `finding_of` replays and shortens it. Shortening
         # also simplifies the settings.
-        name, actions = found.violation.property, [moment.action for moment in found.run.moments]
+        name = found.violation.property
+        actions = [moment.action for moment in found.run.moments]
         variant = VariantRun(
             Signature(violates=name),
             frozenset(),

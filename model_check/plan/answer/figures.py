@@ -73,7 +73,8 @@ def _describe_sizes(result: PlanResult[CounterexampleT]) -> str:
     """Return the largest cluster, log and batch of the random runs."""
     most = result.extent
     reads = f"{count(most.waiting_reads, 'waiting read')}, " if most.waiting_reads else ""
-    voters, entries = count(most.voters, "voter"), count(most.longest_log, "entry", "entries")
+    voters = count(most.voters, "voter")
+    entries = count(most.longest_log, "entry", "entries")
     return f"at most {voters}, {reads}{entries} in a log and {most.largest_batch} in a batch"
 
 
@@ -111,7 +112,8 @@ def _search_names(searches: Iterable[PlannedSearch]) -> str:
 
 def _describe_situations(result: PlanResult[CounterexampleT]) -> str:
     """Return how many kinds of steps occurred, and which of the reference's kinds did not."""
-    text, missed = f"{len(result.situations):,} reached", result.missed_situations
+    text = f"{len(result.situations):,} reached"
+    missed = result.missed_situations
     if not missed:
         return text if result.situations else ""
     shown = "; ".join(map(str, missed[:SHOWN_SITUATIONS]))

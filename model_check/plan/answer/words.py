@@ -14,7 +14,7 @@ from model_check.plan.answer.figures import is_random, random_runs
 from model_check.plan.results import CounterexampleT
 from model_check.plan.search import DEPTHS, ExhaustiveSearch
 from model_check.plan.verdict import PlanResult
-from model_check.runs.healing.exemptions import REMEDIES
+from model_check.simulator.healing.exemptions import REMEDIES
 from model_check.support.caller import for_caller
 
 
@@ -107,7 +107,8 @@ def limit_caveats(result: PlanResult[CounterexampleT]) -> Iterator[Row]:
 
 def _detection_caveat(result: PlanResult[CounterexampleT]) -> Row:
     """Return the row on how many mutants such searches find. Resized searches count for none."""
-    found, missed = len(result.detection.found), len(result.detection.missed)
+    found = len(result.detection.found)
+    missed = len(result.detection.missed)
     is_resized = any(search.is_resized for search in result.planned)
     if is_resized and not found:
         return "limits", "not a proof, and detection was not measured at this size"

@@ -83,7 +83,8 @@ def core_answer(proof: CoreProof, progress: str = "") -> Answer:
 
 
 def _headline(proof: CoreProof) -> str:
-    title, breach = proof.subject.title, proof.breach
+    title = proof.subject.title
+    breach = proof.breach
     if breach is not None:
         events = count(len(breach.events), "event")
         return f"{breach.rule or 'a step raises'} after {events}: {breach.diagnosis}"
@@ -160,7 +161,8 @@ def _scope_rows(proof: CoreProof) -> Iterator[Row]:
 
 
 def _finding(proof: CoreProof, breach: RuleBreach) -> Finding:
-    rule, server = breach.rule, breach.config.id
+    rule = breach.rule
+    server = breach.config.id
     steps = [
         RunStep(str(number), describe_event(server, event), event=as_python(event, MOST_ELEMENTS))
         for number, event in enumerate(breach.events, start=1)

@@ -106,7 +106,8 @@ def _described(value: Any, outer: tuple[int, ...] = ()) -> Any:
     if id(value) in outer:
         return None
     if isinstance(value, FunctionType):
-        code, cells = value.__code__, (each.cell_contents for each in value.__closure__ or ())
+        code = value.__code__
+        cells = (each.cell_contents for each in value.__closure__ or ())
         given = inner(value.__defaults__, value.__kwdefaults__, *cells)
         return [code.co_qualname, code.co_firstlineno, Path(code.co_filename).name, given]
     if isinstance(value, property | classmethod | staticmethod):

@@ -101,7 +101,9 @@ class _ModuleCheck:
     """The check of one module."""
 
     def __init__(self, names: ModuleNames) -> None:
-        self._names, self.module, self._parents = names, names.module, names.parents
+        self._names = names
+        self.module = names.module
+        self._parents = names.parents
         parameters = (each.arg for each in self._parents if isinstance(each, ast.arg))
         self._bound = {*map(bound_by, self._parents), *parameters}
         self.is_ours = names.name.partition(".")[0] == "raft_ref"
@@ -241,7 +243,8 @@ class _ModuleCheck:
                 yield from self._of_use(*path[-1])
 
     def _of_use(self, node: ast.expr, meaning: Meaning) -> Iterator[_Doubt]:
-        value, origin = meaning.value, origin_of(meaning)
+        value = meaning.value
+        origin = origin_of(meaning)
         if isinstance(value, ModuleType):
             if not self._is_machinery:
                 text = ast.unparse(node)

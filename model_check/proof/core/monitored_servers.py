@@ -1,4 +1,4 @@
-"""Lets the simulator (`model_check.runs`) take random runs of the code under proof.
+"""Lets the simulator (`model_check.simulator`) take random runs of the code under proof.
 
 If a solver cannot prove a goal, `random_runs` searches a small cluster for a step that really
 breaks a rule. The result must be one server's events, which repeat the bug by themselves. So each
@@ -16,9 +16,9 @@ from model_check.kernel.monitor import TOTALITY
 from model_check.proof.core.replay import MonitoredServerRun, RuleBreach
 from model_check.raft.bounds import Bounds
 from model_check.raft.setup import Setup
-from model_check.runs.core import CoreServers, Swarm
-from model_check.runs.run import Run
-from model_check.runs.servers import Stepped
+from model_check.simulator.core import CoreServers, Swarm
+from model_check.simulator.run import Run
+from model_check.simulator.servers import Stepped
 from raft_ref import LeaseExpired, Message, NodeId, NodeState, Receive
 from raft_ref.disk import ServerEvent
 from raft_ref.event_kinds import EVENT_KINDS

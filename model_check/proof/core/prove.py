@@ -19,8 +19,6 @@ from functools import partial
 from time import monotonic
 from typing import Literal, TypeAlias, TypeVar
 
-from model_check.kernel.deadline import Deadline, enforced
-from model_check.kernel.worker_processes import leaving_interrupts_to_the_parent, workers
 from model_check.proof.core import intersection
 from model_check.proof.core.backlogs import breach_in_backlog
 from model_check.proof.core.case_proofs import (
@@ -50,6 +48,8 @@ from model_check.proof.core.subject import FIGURE_2, ProofSubject
 from model_check.proof.interpreter.values import OutsideSubset
 from model_check.proof.prove import ObligationResult, ProofQuestion, discharge
 from model_check.proof.solvers import SolverName
+from model_check.support.deadline import Deadline, enforced
+from model_check.support.worker_processes import leaving_interrupts_to_the_parent, workers
 from spec.monitor.profiles import ON_APPLY
 from spec.proof.clients import client_obligations
 from spec.proof.extended.scope import BASIC_CLUSTERS, EXTENDED_CLUSTERS, ProvedCluster

@@ -20,10 +20,10 @@ from model_check.proof.core.monitored_servers import MonitoredServers, history_o
 from model_check.proof.core.replay import MonitoredServerRun, RuleBreach, RunDisk, StepGivenUp
 from model_check.proof.core.scope import has_changes
 from model_check.proof.core.subject import ProofSubject
-from model_check.runs.chooser import Chooser
-from model_check.runs.run import Run, RunMove, SentMessage
-from model_check.runs.shorten import shortened
-from model_check.runs.stabilize import Stabilized, any_message, stabilizing, take_moves
+from model_check.simulator.chooser import Chooser
+from model_check.simulator.run import Run, RunMove, SentMessage
+from model_check.simulator.shorten import shortened
+from model_check.simulator.stabilize import Stabilized, any_message, stabilizing, take_moves
 from raft_ref import Leader, Members, Message, NodeId, events
 from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import EnvironmentEvent

@@ -25,7 +25,8 @@ def script_text(proof: CoreProof, breach: RuleBreach) -> str:
 
 def _program(proof: CoreProof, breach: RuleBreach, opening: str, ending: str) -> str:
     """Python with one block, which has the run. ``ending`` has a place for the call."""
-    config, events = as_python(breach.config), [as_python(each) for each in breach.events]
+    config = as_python(breach.config)
+    events = [as_python(each) for each in breach.events]
     given = {"mutant": proof.subject.mutant, "core": proof.subject.core, "members": breach.members}
     given["disk"] = "async" if breach.disk == "async" else None
     options = "".join(f", {name}={as_python(value)}" for name, value in given.items() if value)

@@ -43,7 +43,8 @@ def path_lines(breach: RuleBreach) -> Iterator[str]:
     idle = None if features_of(breach.config) else _CORE / "extensions"
     brief: dict[str, list[int]] = defaultdict(list)
     for line in breach.lines:
-        path, source = Path(line.file), text_of(line)
+        path = Path(line.file)
+        source = text_of(line)
         is_noise = not source or source.startswith("case ") or source.endswith(",")
         if is_noise or path.parent in hidden:
             continue

@@ -18,7 +18,6 @@ from itertools import chain
 from time import monotonic
 from typing import NamedTuple
 
-from model_check.kernel.deadline import Deadline, OutOfTime, enforced
 from model_check.proof.core.cases import InterpretedCase, interpreted
 from model_check.proof.core.goals import CaseGoals, CoreGoal, mishap_goals
 from model_check.proof.core.models import ModelSearch, StepInputs, universe_of
@@ -35,6 +34,7 @@ from model_check.proof.progress.runs import RunScale, StuckRun, outcomes
 from model_check.proof.progress.steps import Lemma, ProgressStep
 from model_check.proof.prove import ProofQuestion, discharge
 from model_check.proof.solvers import SolverName, missing
+from model_check.support.deadline import Deadline, OutOfTime, enforced
 from spec.proof.progress import progress_obligations
 
 LEMMAS = (*ELECTION_LEMMAS, *REPLICATION_LEMMAS)

@@ -43,7 +43,7 @@ these contradict entries that the server has committed, which cannot happen in a
 try:
     import hypothesis  # noqa: F401 - to say what is missing
 except ImportError as error:
-    from raft_ref.entry.installation import how_to_add
+    from raft_ref.support.installation import how_to_add
 
     raise ImportError(
         f"model_check.raft.strategies needs hypothesis: {how_to_add('strategies')}"

@@ -17,7 +17,7 @@ from dataclasses import dataclass, replace
 from typing import TypeAlias
 
 from model_check.kernel.actions import Occur
-from model_check.runs.servers import ServersUnusable
+from model_check.simulator.servers import ServersUnusable
 from model_check.stepped.confirming.difference import difference
 from model_check.stepped.confirming.reader import StepReader, step_in
 from model_check.stepped.confirming.step import AdapterStep, without_fingerprint

@@ -12,7 +12,7 @@ import re
 
 from model_check.findings.crashes import FATAL
 from model_check.kernel.monitor import TOTALITY
-from model_check.runs.failures import HANG_COST, RESTART_COST
+from model_check.simulator.failures import HANG_COST, RESTART_COST
 from model_check.stepped.confirming.step import kind_of_failure
 from model_check.stepped.protocol.step_failure import StepFailed
 

@@ -2,8 +2,8 @@
 
 That state depends on the messages that the server has sent, which its fingerprint does not cover.
 So it is added after every cache and table of steps. A single run keeps the knowledge beside the
-states, in `RunLosses` or in a `model_check.runs.run.Run`. A search that merges runs must keep it
-within the states, by `with_losable`.
+states, in `RunLosses` or in a `model_check.simulator.run.Run`. A search that merges runs must keep
+it within the states, by `with_losable`.
 """
 
 from __future__ import annotations

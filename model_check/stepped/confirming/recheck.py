@@ -1,6 +1,6 @@
 """Checks a run a second time, with the kernel's own network and monitor.
 
-A search's `model_check.runs.run.Run` only names its violation. The finding is built by this
+A search's `model_check.simulator.run.Run` only names its violation. The finding is built by this
 independent check of the same actions, so a bug in `Run` cannot cause a false positive.
 """
 

@@ -13,7 +13,7 @@ from model_check.findings.signature import RunSignatures, Signature
 from model_check.findings.stall import Stall
 from model_check.kernel.monitor import TOTALITY, Violation
 from model_check.raft.monitored import step_of
-from model_check.runs.consequences.dependence import earlier_corruption
+from model_check.simulator.consequences.dependence import earlier_corruption
 from model_check.stepped.confirming.failures import failure_label
 from model_check.stepped.confirming.finding import ReplayedViolation, monitored_steps
 from model_check.stepped.confirming.step import in_core_terms

@@ -2,7 +2,7 @@
 
 A finding may show only that a server breaks a rule, such as by voting twice. A run that ends with
 two leaders is more convincing, but is often beyond the bounds of the first search. So `exploration`
-and played runs call `escalation`, which looks for one by `model_check.runs.consequences`.
+and played runs call `escalation`, which looks for one by `model_check.simulator.consequences`.
 """
 
 from __future__ import annotations
@@ -10,18 +10,18 @@ from __future__ import annotations
 from contextlib import closing
 
 from model_check.findings.stall import PROGRESS
-from model_check.kernel.deadline import Deadline
 from model_check.kernel.monitor import TOTALITY
-from model_check.runs.consequences.guides import ClusterShape, guide_of, known_guides
-from model_check.runs.consequences.search import ConsequenceSearch
-from model_check.runs.run import Run
-from model_check.runs.servers import MessageT
-from model_check.runs.shorten import shortened
+from model_check.simulator.consequences.guides import ClusterShape, guide_of, known_guides
+from model_check.simulator.consequences.search import ConsequenceSearch
+from model_check.simulator.run import Run
+from model_check.simulator.servers import MessageT
+from model_check.simulator.shorten import shortened
 from model_check.stepped.confirming.finding import ReplayedViolation, monitored_steps
 from model_check.stepped.protocol.observed import AdapterReplay
 from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.servers.confirmation import confirmed
 from model_check.stepped.setup import AdapterSetup
+from model_check.support.deadline import Deadline
 from spec.rule_forms import Rule
 from spec.rules import SAFETY_RULES
 

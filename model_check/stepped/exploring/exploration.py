@@ -25,12 +25,10 @@ from typing import TypeAlias
 from model_check.encoding.messages import AdapterMessage, understood
 from model_check.findings.promises import LibraryPromise, is_promise
 from model_check.kernel.counterexample import replay, replayed
-from model_check.kernel.deadline import REPLAY_GRACE
 from model_check.kernel.explore import UNLIMITED, Budget, Exploration, Figures, ignore, verdict
 from model_check.kernel.means import FASTEST, EngineName, Means, explore_system
-from model_check.kernel.stop_reason import StopReason, limit_of
 from model_check.raft.vacuity import exploration_adequacy
-from model_check.runs.failures import is_known
+from model_check.simulator.failures import is_known
 from model_check.stepped.confirming.determinism import NotRepeated, as_nondeterminism
 from model_check.stepped.confirming.failures import failure_label
 from model_check.stepped.confirming.fallbacks import needs_escalation
@@ -56,6 +54,8 @@ from model_check.stepped.exploring.witness import WitnessResult, find_witness
 from model_check.stepped.protocol.declarations import StateField
 from model_check.stepped.protocol.observed import AdapterEvent, AdapterReplay, describe_undelivered
 from model_check.stepped.setup import AdapterSetup, ConformanceVerdict, judgeable, judged_vacuously
+from model_check.support.deadline import REPLAY_GRACE
+from model_check.support.stop_reason import StopReason, limit_of
 
 AdapterExploration: TypeAlias = Exploration[AdapterEvent, AdapterMessage]
 

@@ -17,7 +17,6 @@ from threading import Event
 from typing import TypeAlias
 
 from model_check.encoding.decoding import AdapterProtocolError
-from model_check.kernel.deadline import Deadline
 from model_check.stepped.confirming.confirm import confirm
 from model_check.stepped.confirming.determinism import NotRepeated, RunInputs
 from model_check.stepped.confirming.difference import difference
@@ -28,6 +27,7 @@ from model_check.stepped.protocol.observed import AdapterEvent, AdapterReplay, O
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.protocol.replies import EventReply, InitOk
 from model_check.stepped.protocol.step_failure import RESET, StepFailed
+from model_check.support.deadline import Deadline
 from raft_ref import NodeId
 
 _Past: TypeAlias = list[tuple[AdapterEvent, AdapterStep]]

@@ -25,7 +25,6 @@ from itertools import islice
 from typing import NamedTuple, TypeAlias, cast
 
 from model_check.encoding.messages import AdapterMessage
-from model_check.kernel.deadline import Deadline
 from model_check.kernel.node import Node, Outcome
 from model_check.kernel.relaxation import EnabledStep, relaxation
 from model_check.raft.monitored import MonitoredNode, MonitoredState, StepChecker, server_of
@@ -41,6 +40,7 @@ from model_check.stepped.protocol.observed import (
     handled_event,
     observed_event,
 )
+from model_check.support.deadline import Deadline
 from raft_ref import NodeId, NodeState, Output, Receive
 from spec.monitor.checker import RuleChecker
 from spec.observation.evidence import Evidence

@@ -14,7 +14,6 @@ from typing import TypeAlias, cast
 
 from model_check.encoding.messages import AdapterMessage
 from model_check.kernel.counterexample import replay, replayed
-from model_check.kernel.deadline import Deadline
 from model_check.kernel.explore import Exploration
 from model_check.raft.check import Setup
 from model_check.raft.monitored import RuleProperty, StepChecker
@@ -28,6 +27,7 @@ from model_check.stepped.protocol.observed import (
     ObservedState,
     observed_event,
 )
+from model_check.support.deadline import Deadline
 from raft_ref import Event, NodeState, Output
 from spec.monitor.checker import RuleChecker
 from spec.monitor.run import RunMonitor

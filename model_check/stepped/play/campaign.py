@@ -19,9 +19,7 @@ from contextlib import ExitStack, closing
 from dataclasses import dataclass, field, replace
 from functools import partial
 
-from model_check.kernel.deadline import Deadline
-from model_check.kernel.worker_processes import leaving_interrupts_to_the_parent, workers
-from model_check.runs.run import delivery_of
+from model_check.simulator.run import delivery_of
 from model_check.stepped.confirming.determinism import (
     NotDeterministic,
     NotRepeated,
@@ -40,6 +38,8 @@ from model_check.stepped.play.shortening import confirmed_finding
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.setup import AdapterSetup, ConformanceVerdict, judged_vacuously, unjudged
+from model_check.support.deadline import Deadline
+from model_check.support.worker_processes import leaving_interrupts_to_the_parent, workers
 from raft_ref import ElectionTimeout
 from spec.rules import RULES_BY_ID
 

@@ -29,13 +29,13 @@ from model_check.kernel.actions import Occur
 from model_check.kernel.counterexample import Replay
 from model_check.raft.check import Setup
 from model_check.raft.system import RaftAction
-from model_check.runs.against.comparison import BaseComparison
-from model_check.runs.choosers.custom import CustomEventMixer
-from model_check.runs.choosers.phases.kinds import SeededRun
-from model_check.runs.consequences.guides import GuideFollower, guide_for
-from model_check.runs.goals import RunEnded
-from model_check.runs.run import Run
-from model_check.runs.run_checker import PropertyChecker
+from model_check.simulator.against.comparison import BaseComparison
+from model_check.simulator.choosers.custom import CustomEventMixer
+from model_check.simulator.choosers.phases.kinds import SeededRun
+from model_check.simulator.consequences.guides import GuideFollower, guide_for
+from model_check.simulator.goals import RunEnded
+from model_check.simulator.run import Run
+from model_check.simulator.run_checker import PropertyChecker
 from model_check.stepped.confirming.confirm import confirm
 from model_check.stepped.confirming.finding import ReplayedViolation, finding_in
 from model_check.stepped.confirming.memoized_monitor import MOST_STEPS

@@ -11,8 +11,8 @@ from __future__ import annotations
 from functools import partial
 
 from model_check.encoding.messages import PULL_KINDS, AdapterMessage
-from model_check.runs.goals import ELECTION_MESSAGES, content
-from model_check.runs.run import SentMessage
+from model_check.simulator.goals import ELECTION_MESSAGES, content
+from model_check.simulator.run import SentMessage
 from model_check.stepped.play.recording import RecordingDriver
 from raft_ref import (
     AppendEntries,

@@ -14,8 +14,8 @@ from model_check.encoding.messages import FIGURE_2_KINDS, PULL_KINDS, AdapterMes
 from model_check.kernel.actions import Lose, Occur
 from model_check.kernel.counterexample import Moment
 from model_check.raft.custom_events import as_custom
-from model_check.runs.goals import GoalDriver, RunEnded
-from model_check.runs.run import Run, RunMove, SentMessage
+from model_check.simulator.goals import GoalDriver, RunEnded
+from model_check.simulator.run import Run, RunMove, SentMessage
 from model_check.stepped.confirming.losses import with_acknowledged
 from model_check.stepped.coverage import Coverage
 from model_check.stepped.protocol.declarations import EVENT_TYPES

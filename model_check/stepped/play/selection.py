@@ -15,15 +15,15 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from typing import Literal, TypeAlias, get_args
 
-from model_check.kernel.deadline import Deadline
 from model_check.kernel.means import ADDRESS_HELP
 from model_check.kernel.option import option
 from model_check.raft.bounds import Bounds
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.runs.stored import recorded_runs
 from model_check.raft.system import RaftAction
-from model_check.runs.choosers.phases.kinds import RandomKind, SeededRun
+from model_check.simulator.choosers.phases.kinds import RandomKind, SeededRun
 from model_check.stepped.setup import AdapterSetup
+from model_check.support.deadline import Deadline
 from raft_ref.features import FEATURES
 
 SelectedRun: TypeAlias = Sequence[RaftAction] | SeededRun

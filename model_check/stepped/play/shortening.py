@@ -1,8 +1,9 @@
 """Shortens and confirms the run in which a player has found a violation.
 
-`confirmed_finding` first uses the general shortener of `model_check.runs`, which keeps only the
-final violation. If the short run has other labels, such as another first broken rule, it may show
-another bug. `minimal_finding` then shortens the original run instead, and keeps all its labels.
+`confirmed_finding` first uses the general shortener of `model_check.simulator`, which keeps only
+the final violation. If the short run has other labels, such as another first broken rule, it may
+show another bug. `minimal_finding` then shortens the original run instead, and keeps all its
+labels.
 """
 
 from __future__ import annotations
@@ -13,13 +14,13 @@ from typing import cast
 from model_check.encoding.messages import AdapterMessage
 from model_check.findings.promises import is_promise
 from model_check.kernel.actions import Action
-from model_check.kernel.deadline import REPLAY_GRACE, Deadline
 from model_check.kernel.shortening import in_sweeps, omitting, shorten
-from model_check.runs.run import Run
-from model_check.runs.shorten import shortened
+from model_check.simulator.run import Run
+from model_check.simulator.shorten import shortened
 from model_check.stepped.confirming.determinism import NotRepeated, RunInputs
 from model_check.stepped.confirming.finding import ReplayedViolation
 from model_check.stepped.play.player import Player
+from model_check.support.deadline import REPLAY_GRACE, Deadline
 from raft_ref.event_kinds import EnvironmentEvent
 
 

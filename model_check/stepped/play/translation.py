@@ -41,8 +41,8 @@ from operator import attrgetter
 from model_check.encoding.messages import ADAPTER_TYPES, AdapterMessage, understood
 from model_check.kernel.actions import Deliver, Lose, Occur
 from model_check.raft.system import RaftAction
-from model_check.runs.run import delivery_of
-from model_check.runs.stabilize import never, take_moves
+from model_check.simulator.run import delivery_of
+from model_check.simulator.stabilize import never, take_moves
 from model_check.stepped.play.pulling import fetch_until_sent, has_pulled
 from model_check.stepped.play.recording import SCRIPTED_KINDS, AdapterMove, RecordingDriver
 from model_check.stepped.play.similarity import Similarity, most_similar, shifted

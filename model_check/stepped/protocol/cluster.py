@@ -70,7 +70,7 @@ from model_check.stepped.protocol.step_failure import IN_REPEAT, RESET, StepFail
 from raft_ref import NodeId, Restart
 from raft_ref.entry import CLASS_ADAPTER
 from raft_ref.features import MEMBERSHIP
-from raft_ref.files.text import printable
+from raft_ref.support.text import printable
 
 
 @dataclass(frozen=True, kw_only=True)

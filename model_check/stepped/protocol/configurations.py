@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from model_check.encoding.decoding import AdapterProtocolError
-from model_check.runs.configurations import last_members
+from model_check.simulator.configurations import last_members
 from raft_ref import Log, Members, NodeId
 from spec.describe import members_text, servers_text
 

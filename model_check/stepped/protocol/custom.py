@@ -19,7 +19,7 @@ from model_check.findings.promises import BrokenPromise, LibraryPromise, OpenCal
 from model_check.raft.custom_events import CustomEvent, EventArgument, EventDeclaration
 from model_check.raft.disk_faults import DISK_EVENTS, DISK_RECOVERS
 from raft_ref.event_kinds import EVENT_KINDS, EnvironmentEvent, kind_of
-from raft_ref.files.text import printable
+from raft_ref.support.text import printable
 
 
 class ListedEventPart(ProtocolPart, frozen=True, kw_only=True):

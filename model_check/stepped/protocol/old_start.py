@@ -1,9 +1,9 @@
 """Checks that an adapter has really started a server at the high term and index that were asked
 for.
 
-To find overflows, runs begin in an *old* cluster, say in term 65,534 (`model_check.runs.ages`);
-that term and index are its *age*. The adapter's reset installs a snapshot for that. If it did so
-wrongly, the checks that follow would blame the Raft.
+To find overflows, runs begin in an *old* cluster, say in term 65,534
+(`model_check.simulator.ages`); that term and index are its *age*. The adapter's reset installs a
+snapshot for that. If it did so wrongly, the checks that follow would blame the Raft.
 """
 
 from __future__ import annotations

@@ -26,7 +26,6 @@ from typing import IO
 
 from model_check.encoding.decoding import AdapterProtocolError
 from model_check.findings.crashes import EXITED, FATAL, KILLED, NO_ANSWER, OUTPUT_CLOSED, SECONDS
-from model_check.kernel.deadline import interrupts_deferred
 from model_check.kernel.node import ExternalFailure
 from model_check.stepped.protocol.go_panics import PANIC_EXIT_CODE, uncaught_panic
 from model_check.stepped.protocol.replies import AdapterReply, AnyReply, looks_like_reply
@@ -38,10 +37,11 @@ from model_check.stepped.protocol.requests import (
     encode_request,
 )
 from model_check.stepped.protocol.speed import SPEED
-from raft_ref.entry.systems import require
-from raft_ref.files.errors import TOO_DEEP
-from raft_ref.files.limits import MAX_LINE, MAX_OPAQUE_NESTING, is_too_deep
-from raft_ref.files.refusals import refusal_in
+from model_check.support.deadline import interrupts_deferred
+from raft_ref.support.errors import TOO_DEEP
+from raft_ref.support.limits import MAX_LINE, MAX_OPAQUE_NESTING, is_too_deep
+from raft_ref.support.refusals import refusal_in
+from raft_ref.support.systems import require
 
 STEP_TIMEOUT = 10.0
 """Seconds within which an adapter must answer each request, by default."""

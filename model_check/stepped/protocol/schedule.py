@@ -27,13 +27,13 @@ from model_check.raft.custom_events import (
     custom_event,
     require_name,
 )
-from model_check.runs.configurations import is_requestable
+from model_check.simulator.configurations import is_requestable
 from model_check.stepped.protocol.observed import AdapterEvent, Arrival, adapter_message
 from model_check.stepped.protocol.requests import REPEATED_EVENTS, StandardEventPart, like_part
 from raft_ref import Members, NodeId
 from raft_ref.event_kinds import EnvironmentEvent, kind_of
-from raft_ref.files.limits import MAX_RUN_SERVERS
 from raft_ref.schema import Kind
+from raft_ref.support.limits import MAX_RUN_SERVERS
 
 AdapterAction: TypeAlias = Action[AdapterEvent, AdapterMessage]
 

@@ -2,7 +2,7 @@
 
 Such a run ends with a *healing phase*: the faults stop, and the cluster must recover. Once the bug
 is fixed, that phase has other messages. So only the actions before it are repeated, and the phase
-is run anew. `model_check.runs.healing.replay` does the same for raft-ref's own Raft.
+is run anew. `model_check.simulator.healing.replay` does the same for raft-ref's own Raft.
 """
 
 from __future__ import annotations
@@ -16,10 +16,10 @@ from model_check.encoding.messages import AdapterMessage
 from model_check.findings.lasting_fault import LastingFault
 from model_check.findings.stall import HealingWorkload
 from model_check.kernel.actions import Action
-from model_check.runs.healing.exemptions import NOT_OWED
-from model_check.runs.healing.healer import Healing
-from model_check.runs.healing.phase import heal
-from model_check.runs.run import Run
+from model_check.simulator.healing.exemptions import NOT_OWED
+from model_check.simulator.healing.healer import Healing
+from model_check.simulator.healing.phase import heal
+from model_check.simulator.run import Run
 from model_check.stepped.confirming.result import ReplayResult
 from model_check.stepped.exploring.replay import replay_schedule
 from model_check.stepped.protocol.schedule import AdapterAction, Schedule

@@ -23,10 +23,10 @@ from model_check.encoding.messages import FIGURE_2_KINDS, AdapterMessage
 from model_check.findings.stall import Stall
 from model_check.kernel.actions import Deliver, Lose
 from model_check.raft.custom_events import as_custom
-from model_check.runs.goals import RunEnded
-from model_check.runs.polling import only_repeats
-from model_check.runs.run import RunMove, SentMessage, delivery_of, loss_of
-from model_check.runs.stabilize import Stabilized, never, take_moves
+from model_check.simulator.goals import RunEnded
+from model_check.simulator.polling import only_repeats
+from model_check.simulator.run import RunMove, SentMessage, delivery_of, loss_of
+from model_check.simulator.stabilize import Stabilized, never, take_moves
 from model_check.stepped.confirming.reader import StepReader
 from model_check.stepped.confirming.result import ReplayResult
 from model_check.stepped.confirming.step import can_occur

@@ -2,7 +2,7 @@
 
 That is a stall under a permanent fault, such as a cut link, which the Raft under test has not
 promised to survive. It is shown to the user, but is no violation; see
-`model_check.runs.availability.search`.
+`model_check.simulator.availability.search`.
 """
 
 from __future__ import annotations

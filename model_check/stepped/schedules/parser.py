@@ -21,7 +21,7 @@ from model_check.findings.lasting_fault import LastingFault, ServerFault
 from model_check.findings.stall import HealingWorkload
 from model_check.raft.age import ClusterAge
 from model_check.raft.custom_events import MOST_ARGUMENT, custom_event, require_name
-from model_check.runs.configurations import is_requestable
+from model_check.simulator.configurations import is_requestable
 from model_check.stepped.protocol.schedule import NetworkPart
 from model_check.stepped.schedules.steps import (
     APPLIES,
@@ -42,9 +42,9 @@ from model_check.stepped.schedules.steps import (
 )
 from raft_ref import ChangeRequest, Members
 from raft_ref.event_kinds import EventKind
-from raft_ref.files.errors import TOO_DEEP, InputError
-from raft_ref.files.limits import MAX_RUN_SERVERS, MAX_TIMES, is_too_deep
 from raft_ref.schema import Kind
+from raft_ref.support.errors import TOO_DEEP, InputError
+from raft_ref.support.limits import MAX_RUN_SERVERS, MAX_TIMES, is_too_deep
 from spec.observation.observed_step import BARE_ROLES
 
 CAPACITY = 100_000

@@ -19,7 +19,7 @@ from model_check.findings.lasting_fault import LastingFault
 from model_check.findings.stall import HealingWorkload
 from model_check.raft.age import ClusterAge
 from model_check.raft.custom_events import as_custom
-from model_check.runs.configurations import change_towards
+from model_check.simulator.configurations import change_towards
 from model_check.stepped.protocol.observed import ObservedState
 from model_check.stepped.protocol.schedule import NetworkPart
 from raft_ref import ChangeRequest, Compact, LeaseExpired, NodeId, ReadRequest, Restart, role_name

@@ -26,8 +26,8 @@ from model_check.raft.bounds import OF_THE_CORE, Bounds
 from model_check.raft.check import RaftReplay, Setup
 from model_check.raft.custom_events import as_custom
 from model_check.raft.own_core import mutant_named
-from model_check.runs.bursts import bursts_in, counted_texts
-from model_check.runs.configurations import voters_at_start
+from model_check.simulator.bursts import bursts_in, counted_texts
+from model_check.simulator.configurations import voters_at_start
 from model_check.stepped.protocol.observed import AdapterReplay, Arrival, ObservedState
 from model_check.stepped.protocol.schedule import AdapterAction, NetworkPart
 from model_check.stepped.schedules.mailbox import Mailbox, link_of
@@ -45,8 +45,8 @@ from model_check.stepped.schedules.steps import (
 from model_check.stepped.setup import AdapterSetup
 from raft_ref import Members, Message, NodeId, Restart
 from raft_ref.event_kinds import EnvironmentEvent, kind_of
-from raft_ref.files.text import printable_json
 from raft_ref.schema import Kind
+from raft_ref.support.text import printable_json
 from raft_ref.tracing import message_part
 from spec.observation.extensions.disk import disk_of
 

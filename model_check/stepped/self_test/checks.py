@@ -18,9 +18,8 @@ from typing import Literal, TypeAlias
 
 from model_check.encoding.messages import understood
 from model_check.findings.conditions import CUSTOM
-from model_check.kernel.deadline import Deadline
 from model_check.raft.custom_events import as_custom
-from model_check.runs.configurations import last_members
+from model_check.simulator.configurations import last_members
 from model_check.stepped.confirming.determinism import NotDeterministic, diagnosed
 from model_check.stepped.confirming.difference import difference
 from model_check.stepped.confirming.failures import failure_label
@@ -35,6 +34,7 @@ from model_check.stepped.protocol.settings import BASE, DEFAULTS, free_settings,
 from model_check.stepped.protocol.step_failure import RESET, StepFailed
 from model_check.stepped.self_test.recording import RecordedStep, RunRecorder, directed_plans
 from model_check.stepped.self_test.repeating import AdapterCheck, StepRepeater
+from model_check.support.deadline import Deadline
 from raft_ref import (
     AppendEntries,
     AppendEntriesReply,

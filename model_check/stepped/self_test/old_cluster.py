@@ -1,6 +1,6 @@
 """Tests that an adapter can start its servers from a snapshot with a given term and index.
 
-Checks use that to begin just below an overflow (`model_check.runs.ages`). This part of the
+Checks use that to begin just below an overflow (`model_check.simulator.ages`). This part of the
 adapter's self-test tries it with harmless numbers, so that a mistake of the adapter is not later
 reported as a bug of its Raft.
 """

@@ -16,7 +16,7 @@ from random import Random
 from typing import NamedTuple, TypeAlias
 
 from model_check.encoding.messages import AdapterMessage
-from model_check.runs.configurations import change_towards, last_members
+from model_check.simulator.configurations import change_towards, last_members
 from model_check.stepped.confirming.reader import step_in
 from model_check.stepped.confirming.step import AdapterStep, can_occur, outcome_of
 from model_check.stepped.describe import describe_event

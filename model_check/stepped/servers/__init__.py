@@ -1,4 +1,4 @@
-"""The servers behind an `adapter`, for the runs of `model_check.runs`.
+"""The servers behind an `adapter`, for the runs of `model_check.simulator`.
 
 `shortcuts` return them to an earlier state, and `caching` saves the steps that runs share.
 `settings` draws the settings of a run, and `simplest` reduces those of a saved run. `confirmation`

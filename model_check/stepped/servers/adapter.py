@@ -1,4 +1,4 @@
-"""The servers behind an adapter, on which the searches of `model_check.runs` take single runs.
+"""The servers behind an adapter, on which the searches of `model_check.simulator` take single runs.
 
 `AdapterServers` sends each event to the adapter, and translates the reply (`_step`). A process
 cannot be put into an earlier state. So `restore` resets the servers, repeats the events, and
@@ -28,8 +28,8 @@ from model_check.kernel.actions import Action
 from model_check.kernel.node import Outcome
 from model_check.raft.age import ClusterAge
 from model_check.raft.custom_events import EventDeclaration
-from model_check.runs.ages import OLD_SHARE, draw_age, without_snapshot
-from model_check.runs.servers import Checks, Servers, Stepped
+from model_check.simulator.ages import OLD_SHARE, draw_age, without_snapshot
+from model_check.simulator.servers import Checks, Servers, Stepped
 from model_check.stepped.confirming.determinism import (
     FEW_PROCESSES,
     NotRepeated,

@@ -1,8 +1,9 @@
 """Provides the adapter processes for a comparison with the *base*: the build before a change.
 
-A violation is *old* if the base shows it too. The `BaseComparison` of `model_check.runs.against`
-decides that by trying runs on both builds. `comparison_with` gives it an `AdapterBuild` for each,
-which starts servers like those of a given run, and keeps its process while it can.
+A violation is *old* if the base shows it too. The `BaseComparison` of
+`model_check.simulator.against` decides that by trying runs on both builds. `comparison_with` gives
+it an `AdapterBuild` for each, which starts servers like those of a given run, and keeps its process
+while it can.
 
 Searches compare their runs as they go. `compare_finding` does so for a finished finding: it repeats
 the run, and asks the comparison about each broken rule, and then about the final violation.
@@ -19,9 +20,9 @@ from model_check.findings.monitor import protects
 from model_check.findings.signature import Baseline
 from model_check.findings.stall import Stall
 from model_check.raft.bounds import Bounds
-from model_check.runs.against.comparison import BaseComparison
-from model_check.runs.run import Run
-from model_check.runs.servers import Servers
+from model_check.simulator.against.comparison import BaseComparison
+from model_check.simulator.run import Run
+from model_check.simulator.servers import Servers
 from model_check.stepped.confirming.finding import ReplayedViolation
 from model_check.stepped.confirming.signatures import signatures_at_end, signatures_in
 from model_check.stepped.protocol.cluster import Adapter

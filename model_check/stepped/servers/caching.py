@@ -14,7 +14,7 @@ from functools import partial
 
 from model_check.encoding.messages import AdapterMessage
 from model_check.kernel.actions import Action
-from model_check.runs.servers import Stepped
+from model_check.simulator.servers import Stepped
 from model_check.stepped.confirming.reader import StepReader
 from model_check.stepped.protocol.observed import AdapterEvent, AdapterOutcome, ObservedState
 from model_check.stepped.protocol.schedule import local_event

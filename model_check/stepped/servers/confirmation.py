@@ -15,8 +15,8 @@ from typing import Any, cast
 from model_check.encoding.messages import AdapterMessage
 from model_check.findings.promises import is_promise
 from model_check.findings.stall import Stall
-from model_check.runs.healing.phase import with_phase_of
-from model_check.runs.run import Run
+from model_check.simulator.healing.phase import with_phase_of
+from model_check.simulator.run import Run
 from model_check.stepped.confirming.confirm import confirm
 from model_check.stepped.confirming.determinism import NotRepeated, RunInputs
 from model_check.stepped.confirming.finding import (

@@ -10,14 +10,14 @@ from contextlib import closing
 from dataclasses import replace
 
 from model_check.findings.settings import SettingValue, changed_settings
-from model_check.kernel.deadline import Deadline
-from model_check.runs.shorten import shortened_within
+from model_check.simulator.shorten import shortened_within
 from model_check.stepped.confirming.finding import ReplayedViolation
 from model_check.stepped.protocol.observed import settings_of
 from model_check.stepped.protocol.settings import BASE, options_for
 from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.servers.confirmation import repeated_on
 from model_check.stepped.setup import AdapterSetup
+from model_check.support.deadline import Deadline
 
 
 def simplest_settings(

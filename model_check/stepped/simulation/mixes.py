@@ -19,7 +19,7 @@ from typing import TypeAlias
 from model_check.findings.stall import HealingWorkload
 from model_check.raft.custom_events import EventDeclaration
 from model_check.raft.disk_faults import DAMAGE, faults_caused_by
-from model_check.runs.choosers.custom import SUBSET_SIZES
+from model_check.simulator.choosers.custom import SUBSET_SIZES
 from model_check.stepped.protocol.declarations import SPLIT_WRITES
 from model_check.stepped.protocol.simulation import ActionTarget, MixPart, SimulatedAction
 

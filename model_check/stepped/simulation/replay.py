@@ -23,8 +23,8 @@ from model_check.encoding.decoding import AdapterProtocolError, decode_strictly
 from model_check.encoding.messages import AdapterMessage
 from model_check.kernel.actions import Action, Deliver, Lose, Occur
 from model_check.raft.custom_events import CustomEvent, custom_event
-from model_check.runs.guided.continuing import ContinuingChecker
-from model_check.runs.run import Run, RunMove, SentMessage, delivery_of, loss_of
+from model_check.simulator.guided.continuing import ContinuingChecker
+from model_check.simulator.run import Run, RunMove, SentMessage, delivery_of, loss_of
 from model_check.stepped.confirming.determinism import NotRepeated, RunInputs
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.protocol.requests import (

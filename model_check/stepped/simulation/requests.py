@@ -13,7 +13,7 @@ from math import inf
 from msgspec import Raw, json, structs
 
 from model_check.findings.crashes import NO_ANSWER
-from model_check.runs.failures import HANG_COST, RESTART_COST
+from model_check.simulator.failures import HANG_COST, RESTART_COST
 from model_check.stepped.protocol.cluster import Cluster
 from model_check.stepped.protocol.process import AdapterFailed, Unanswered
 from model_check.stepped.protocol.replies import SimulateOk

@@ -17,11 +17,11 @@ from typing import NamedTuple
 from model_check.encoding.messages import AdapterMessage
 from model_check.encoding.values import age_part
 from model_check.raft.check import Setup
-from model_check.runs.guided.continuing import ContinuingSearch
-from model_check.runs.guided.extent import extent_of, greatest
-from model_check.runs.guided.large import Stratum
-from model_check.runs.run import Run
-from model_check.runs.situation_observer import SituationObserver
+from model_check.simulator.guided.continuing import ContinuingSearch
+from model_check.simulator.guided.extent import extent_of, greatest
+from model_check.simulator.guided.large import Stratum
+from model_check.simulator.run import Run
+from model_check.simulator.situation_observer import SituationObserver
 from model_check.stepped.protocol.replies import InitOk
 from model_check.stepped.protocol.requests import SimulateRequest
 from model_check.stepped.protocol.simulation import ReturnedRun

@@ -113,7 +113,8 @@ class _CaseCheck:
 
     def __init__(self, written: Written, release: SuiteRelease) -> None:
         self._bounds = written.bounds
-        self._steps, self._traces = written.files[STEP_FILE], written.files[TRACE_FILE]
+        self._steps = written.files[STEP_FILE]
+        self._traces = written.files[TRACE_FILE]
         self._bugs = _present_ids(self._steps.flags)
         self._unchanged_bugs = self._bugs - release.changed_bugs
         self._makers = Memo(CaseMaker)
@@ -130,7 +131,8 @@ class _CaseCheck:
                 if due is None or due.id != case.id:
                     yield Problem(name, case.id, "no run of the suite's clusters has this case")
                     continue
-                found, right = self._details(case), self._details(due)
+                found = self._details(case)
+                right = self._details(due)
                 for field in (each for each in right if found[each] != right[each]):
                     yield Problem(name, case.id, f"{field} is not what this version finds")
 

@@ -23,8 +23,8 @@ from model_check.stepped.vectors.values import (
     OutputPart,
     VectorPart,
 )
-from raft_ref.files.errors import InputError
-from raft_ref.files.limits import MAX_SUITE
+from raft_ref.support.errors import InputError
+from raft_ref.support.limits import MAX_SUITE
 
 
 class PathCase(VectorPart, frozen=True, kw_only=True):

@@ -31,9 +31,9 @@ from model_check.stepped.vectors.format import (
 )
 from raft_ref import Event, NodeId, Receive
 from raft_ref.codec import CodecError, decode_event
-from raft_ref.files.errors import InputError
-from raft_ref.files.limits import MAX_SUITE
-from raft_ref.files.text import abridged
+from raft_ref.support.errors import InputError
+from raft_ref.support.limits import MAX_SUITE
+from raft_ref.support.text import abridged
 
 _F = TypeVar("_F", StepCaseFile, TraceCaseFile)
 

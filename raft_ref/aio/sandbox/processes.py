@@ -17,7 +17,7 @@ from typing import Any
 from raft_ref.aio.errors import is_import_of_library, refuse_here
 from raft_ref.aio.loop import current, stop_if_faulty
 from raft_ref.aio.sandbox.patching import on_audit, wrap
-from raft_ref.files import landlock
+from raft_ref.support import landlock
 
 _COMMANDS = {"subprocess.Popen": 1, "os.posix_spawn": 1, "os.system": 0}
 """For each audit event, the position of the command."""

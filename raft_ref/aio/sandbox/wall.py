@@ -41,7 +41,7 @@ from raft_ref.aio.files import WRITING, Files, absolute, temporary_directory, us
 from raft_ref.aio.loop import current
 from raft_ref.aio.sandbox import databases
 from raft_ref.aio.sandbox.patching import on_audit
-from raft_ref.files import landlock
+from raft_ref.support import landlock
 
 _Result = TypeVar("_Result")
 _PATHS: dict[str, tuple[tuple[int, int | None], ...]] = {

@@ -42,8 +42,8 @@ from raft_ref.cluster.io.settings import (
     read_settings,
 )
 from raft_ref.cluster.server.timers import Seconds
-from raft_ref.entry.systems import require
-from raft_ref.files.documents import read_toml
+from raft_ref.support.documents import read_toml
+from raft_ref.support.systems import require
 from raft_ref.types import NodeId
 
 T = TypeVar("T")

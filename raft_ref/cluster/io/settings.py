@@ -67,9 +67,9 @@ from raft_ref.cluster.server.replication import server_config
 from raft_ref.cluster.server.storage import Identity
 from raft_ref.cluster.server.timers import Timing
 from raft_ref.config import Config
-from raft_ref.files.documents import read_toml
-from raft_ref.files.errors import InputError
-from raft_ref.files.text import abridged
+from raft_ref.support.documents import read_toml
+from raft_ref.support.errors import InputError
+from raft_ref.support.text import abridged
 from raft_ref.types import NodeId
 
 MAX_CLUSTER = 200

@@ -6,16 +6,16 @@ from pathlib import Path
 
 import pytest
 
+from model_check.building.go import find_go
 from model_check.cli.main import run
-from model_check.kernel.deadline import Deadline
-from model_check.recorded.lab.answer import lab_answer
-from model_check.recorded.lab.checkout import LabCheckout
-from model_check.recorded.lab.edits import BuildKind
-from model_check.recorded.lab.program import build
-from model_check.recorded.lab.runs import LabOptions, LabRuns
-from model_check.recorded.runner import process
-from model_check.recorded.wire.checks import WireFindings
-from model_check.targets.go import find_go
+from model_check.lab.answer import lab_answer
+from model_check.lab.checkout import LabCheckout
+from model_check.lab.edits import BuildKind
+from model_check.lab.program import build
+from model_check.lab.runs import LabOptions, LabRuns
+from model_check.support.deadline import Deadline
+from model_check.wire.checks import WireFindings
+from model_check.world.runner import process
 from tests.support.answers import verbose_text
 from tests.support.labs import CHECKOUT, PLANTED, contents, laid_out, line_of, replace_in
 
@@ -96,7 +96,7 @@ def test_the_correct_raft_conforms_in_runs_that_reach_everything(options, judged
 
 
 def test_the_control_run_alone_shows_its_damage(judged, monkeypatch):
-    monkeypatch.setattr("model_check.recorded.lab.runs.noticed_in_record", lambda *_: set())
+    monkeypatch.setattr("model_check.lab.runs.noticed_in_record", lambda *_: set())
     for seed in range(5):
         assert judged("", seed=seed, runs=1).verdict == "conforms"
 
@@ -272,7 +272,7 @@ def test_real_time_takes_over_if_the_virtual_clock_gives_equal_timeouts(lab, tmp
 
 
 def test_real_time_takes_over_if_the_patches_do_not_fit_this_go(lab, monkeypatch):
-    monkeypatch.setattr("model_check.targets.go_overlay.RELEASES", ("1.99",))
+    monkeypatch.setattr("model_check.building.go_overlay.RELEASES", ("1.99",))
     monkeypatch.setenv("BUG", "matches-own-log")
     code, text = lab(CHECKOUT, "--runs", "4", "--json", "-")
     report = json.loads(text)

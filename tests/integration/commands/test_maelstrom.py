@@ -8,7 +8,7 @@ import sys
 import pytest
 
 from model_check.cli.main import run
-from model_check.recorded.maelstrom.cluster import MaelstromCluster
+from model_check.maelstrom.cluster import MaelstromCluster
 from tests.support import maelstrom_node
 
 INIT_OK = """read line; echo '{"src":"n","dest":"c0","body":{"type":"init_ok","in_reply_to":1}}';"""

@@ -70,7 +70,7 @@ from model_check.plan.features import ALL_FEATURES
 from model_check.plan.plan import plan_of
 from model_check.plan.verdict import EFFECTS
 from model_check.liveness.table import core_column
-from model_check.runs.core import Swarm, bounds_with
+from model_check.simulator.core import Swarm, bounds_with
 from model_check.raft import strategies
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup

@@ -14,7 +14,7 @@ from unittest.mock import patch
 import pytest
 
 from model_check.cli.main import run
-from model_check.recorded.wire.files import check_wire_file
+from model_check.wire.files import check_wire_file
 from raft_ref.cluster.io.local_cluster import wait_for
 from raft_ref.cluster.io.loopback import HOST, free_ports
 from tests.support.etcd_cluster import FIRST, FLAGS, RecordedEtcd

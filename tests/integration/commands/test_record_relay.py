@@ -7,8 +7,8 @@ from contextlib import suppress
 
 import pytest
 
-from model_check.recorded.proxy import members, voters
-from model_check.recorded.wire.files import check_wire_file
+from model_check.wire.files import check_wire_file
+from model_check.wire.proxy import members, voters
 from tests.support.etcd_bytes import (
     NO_CONTENT,
     chunk,

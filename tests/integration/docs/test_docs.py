@@ -24,8 +24,8 @@ from unittest import mock
 import pytest
 
 from model_check.cli import main as cli
-from model_check.kernel.deadline import Deadline
 from model_check.kernel.engine import prepared
+from model_check.support.deadline import Deadline
 from raft_ref.entry import OURS
 from tests.support.doc_examples import Change, Code, Shown, differences, examples, run, with_path
 from tests.support.live_servers import managed_servers

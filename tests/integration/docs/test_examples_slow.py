@@ -9,9 +9,9 @@ import pytest
 
 from model_check.bench.real_bugs.corpus import LineEdit, apply_edits
 from model_check.bench.real_bugs.project import OwnAdapter
+from model_check.building.checkout import read_files
+from model_check.building.release import release_files
 from model_check.cli.main import run
-from model_check.targets.checkout import read_files
-from model_check.targets.release import release_files
 from tests.integration.packaging.shell import succeed
 from tests.support.paths import ROOT
 from tests.support.sizes import sized

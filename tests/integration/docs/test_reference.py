@@ -11,13 +11,13 @@ from pathlib import Path
 import click
 import pytest
 
+from model_check.building.catalogue import libraries
+from model_check.building.known_bugs import known_bugs_of, shipped_schedules
 from model_check.cli.main import cli
 from model_check.explain.statements import STATEMENTS
 from model_check.findings.consequence import CONSEQUENCE_KINDS, CONSEQUENCES
-from model_check.recorded.traces import verdict as trace_verdict
-from model_check.recorded.wire.checks import REASONS
-from model_check.targets.catalogue import libraries
-from model_check.targets.known_bugs import known_bugs_of, shipped_schedules
+from model_check.trace import verdict as trace_verdict
+from model_check.wire.checks import REASONS
 from raft_ref.cluster.io.settings import read_settings
 from spec.properties.progress import PROGRESS
 from spec.rules import RULES_BY_ID

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from model_check.web.explorer.scenarios import SCENARIOS
+from model_check.explorer.scenarios import SCENARIOS
 from raft_ref import Leader, Receive, Send, step
 from spec.proof.invariants import INVARIANTS
 from spec.proof.invariants.consequences import CONSEQUENCES

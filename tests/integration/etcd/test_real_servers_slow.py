@@ -7,7 +7,7 @@ from random import Random
 
 import pytest
 
-from model_check.recorded.wire.files import check_wire_file
+from model_check.wire.files import check_wire_file
 from tests.integration.packaging.shell import succeed
 from tests.support.etcd_cluster import FIRST, RecordedEtcd
 from tests.support.etcd_runs import healthy_run, lossy_run, restart_leader

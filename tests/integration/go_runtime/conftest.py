@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from model_check.targets.go import find_go
-from model_check.targets.go_overlay import KIT, make_overlay
+from model_check.building.go import find_go
+from model_check.building.go_overlay import KIT, make_overlay
 from tests.support.libraries import require_tools
 
 PROGRAM = Path(__file__).with_name("program")

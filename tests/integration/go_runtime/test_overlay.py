@@ -7,7 +7,7 @@ import subprocess
 
 import pytest
 
-from model_check.targets.go_overlay import SUPPORTED, UnsupportedGo, make_overlay, patched_sources
+from model_check.building.go_overlay import SUPPORTED, UnsupportedGo, make_overlay, patched_sources
 from tests.integration.go_runtime.conftest import PROGRAM
 
 VERSION = "internal/goversion/goversion.go"

@@ -9,9 +9,9 @@ from pathlib import Path
 
 import pytest
 
-from model_check.recorded.runner.wall import behind_wall, scratch_directory
-from model_check.targets.go import find_go
-from model_check.targets.go_overlay import KIT, make_overlay
+from model_check.building.go import find_go
+from model_check.building.go_overlay import KIT, make_overlay
+from model_check.world.runner.wall import behind_wall, scratch_directory
 
 
 def build(folder, *modules):

@@ -5,7 +5,7 @@ import sys
 
 import pytest
 
-from raft_ref.files import landlock
+from raft_ref.support import landlock
 from tests.integration.goroutine_files.programs import run
 
 STATE = "term=3"

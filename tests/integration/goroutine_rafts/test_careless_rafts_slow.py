@@ -2,9 +2,9 @@
 
 import pytest
 
-from model_check.kernel.deadline import Deadline
-from model_check.recorded.threaded.search import ThreadedSearch, search_runs
-from model_check.recorded.threaded.world.story import story_of
+from model_check.support.deadline import Deadline
+from model_check.world.judges.story import story_of
+from model_check.world.search import ThreadedSearch, search_runs
 from tests.integration.goroutines.test_linux_choices import ALL_CHOICES, harness
 
 pytestmark = pytest.mark.slow("goroutines")

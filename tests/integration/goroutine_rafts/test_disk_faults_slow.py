@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 
-from model_check.recorded.threaded.runs import RunManner, run_and_check
-from model_check.recorded.threaded.search import WORLD_RUNS, seeds_from
-from model_check.recorded.threaded.world.story import story_of
+from model_check.world.judges.story import story_of
+from model_check.world.runs import RunManner, run_and_check
+from model_check.world.search import WORLD_RUNS, seeds_from
 from tests.support.edits import edits_in
 from tests.support.go_world import WorldBuilder
 from tests.support.sizes import SEEDS

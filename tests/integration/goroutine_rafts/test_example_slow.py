@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from model_check.recorded.threaded.runs import RunManner, run_and_check
+from model_check.world.runs import RunManner, run_and_check
 from tests.support.edits import edits_in
 from tests.support.go_world import HISTORY_ALONE, OWN_FRAMING, WorldBuilder
 

@@ -8,12 +8,12 @@ from pathlib import Path
 import pytest
 
 from model_check.findings.signature import Signature
-from model_check.kernel.deadline import Deadline
-from model_check.recorded.threaded.calm import calibrated
-from model_check.recorded.threaded.examples.saved import read_saved
-from model_check.recorded.threaded.replay import replay_saved
-from model_check.recorded.threaded.runs import RunManner, run_and_check
-from model_check.recorded.threaded.search import WORLD_RUNS, ThreadedSearch, search_runs, seeds_from
+from model_check.support.deadline import Deadline
+from model_check.world.calm import calibrated
+from model_check.world.examples.saved import read_saved
+from model_check.world.replay import replay_saved
+from model_check.world.runs import RunManner, run_and_check
+from model_check.world.search import WORLD_RUNS, ThreadedSearch, search_runs, seeds_from
 from tests.support.go_world import WorldBuilder
 
 pytestmark = pytest.mark.slow("goroutines")

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from model_check.cli.main import run
-from model_check.recorded.threaded import evidence, search
+from model_check.world import evidence, search
 from tests.integration.goroutines.test_workloads import STORE
 from tests.support.planted import plant
 from tests.support.projects import git

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from model_check.recorded.threaded.runs import RunManner, run_and_check
+from model_check.world.runs import RunManner, run_and_check
 from tests.support.edits import TextEdit
 from tests.support.go_world import OWN_FRAMING, WorldBuilder
 

@@ -7,13 +7,13 @@ from pathlib import Path
 
 import pytest
 
+from model_check.building.target import CommandTarget
 from model_check.cli.main import run
 from model_check.cli.options.library import LibraryOptions
-from model_check.kernel.deadline import Deadline
-from model_check.recorded.threaded import search
-from model_check.recorded.threaded.runs import RunManner, run_and_check
-from model_check.recorded.threaded.world.notes import RunSchedule
-from model_check.targets.target import CommandTarget
+from model_check.support.deadline import Deadline
+from model_check.world import search
+from model_check.world.judges.notes import RunSchedule
+from model_check.world.runs import RunManner, run_and_check
 from tests.support.answers import flat
 from tests.support.edits import TextEdit
 from tests.support.go_world import WorldBuilder

@@ -9,9 +9,9 @@ from pathlib import Path
 
 import pytest
 
+from model_check.building.go_overlay import RELEASES
 from model_check.cli.main import run
-from model_check.recorded.threaded.harness import FIRST_DATE
-from model_check.targets.go_overlay import RELEASES
+from model_check.world.harness import FIRST_DATE
 from tests.support.projects import git
 
 pytestmark = pytest.mark.slow("goroutines")

@@ -4,9 +4,9 @@ from dataclasses import replace
 
 import pytest
 
-from model_check.recorded.runner import activity
-from model_check.recorded.threaded.runs import RunManner, run_and_check
-from model_check.recorded.threaded.scenes import HASTY
+from model_check.world.runner import activity
+from model_check.world.runs import RunManner, run_and_check
+from model_check.world.scenes import HASTY
 from tests.integration.goroutine_rafts.test_stalls_slow import EDITS
 from tests.support.edits import TextEdit
 from tests.support.go_world import WorldBuilder

@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 
-from model_check.recorded.threaded.runs import BadSchedule, RunManner, run_and_check
-from model_check.recorded.threaded.world import notes
-from model_check.recorded.threaded.world.notes import RunSchedule
+from model_check.world.judges import notes
+from model_check.world.judges.notes import RunSchedule
+from model_check.world.runs import BadSchedule, RunManner, run_and_check
 from tests.support.edits import TextEdit
 from tests.support.go_world import WorldBuilder
 from tests.support.linux_choices import CHOICES, STEPS, expected, items_of

@@ -10,10 +10,10 @@ from pathlib import Path
 
 import pytest
 
+from model_check.building.target import CommandTarget
 from model_check.cli.main import run
 from model_check.cli.options.library import LibraryOptions
-from model_check.recorded.threaded import search
-from model_check.targets.target import CommandTarget
+from model_check.world import search
 from tests.support.edits import edits_in
 from tests.support.go_world import WorldBuilder
 
@@ -31,7 +31,7 @@ def harness(tmp_path_factory):
 def check(harness, tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setitem(search.WORLD_RUNS, "quick", 2)
-    monkeypatch.setattr("model_check.recorded.threaded.examples.keeping.SHORTENING_RUNS", (0,))
+    monkeypatch.setattr("model_check.world.examples.keeping.SHORTENING_RUNS", (0,))
     Path("raft-ref.toml").write_text('[conform]\nadapter = "./adapter"\n')
     target = replace(CommandTarget.of(harness.command), arguments=())
     target = replace(target, has_threads=True, runs_in_world=True)

@@ -11,11 +11,11 @@ from pathlib import Path
 
 import pytest
 
-from model_check.kernel.deadline import Deadline
-from model_check.recorded.threaded.calm import calibrated
-from model_check.recorded.threaded.runs import RunManner, run_and_check
-from model_check.recorded.threaded.scenes import scene_seeds
-from model_check.recorded.threaded.search import ThreadedSearch, search_runs
+from model_check.support.deadline import Deadline
+from model_check.world.calm import calibrated
+from model_check.world.runs import RunManner, run_and_check
+from model_check.world.scenes import scene_seeds
+from model_check.world.search import ThreadedSearch, search_runs
 from tests.support.go_world import WorldBuilder
 
 pytestmark = pytest.mark.skipif(not shutil.which("go"), reason="needs go")

@@ -8,15 +8,9 @@ from pathlib import Path
 
 import pytest
 
-from model_check.recorded.runner.process import RunSpec
-from model_check.recorded.threaded.runs import (
-    RefusedSettings,
-    RunManner,
-    run_and_check,
-    start_run,
-    varied,
-)
-from model_check.recorded.threaded.world.notes import CHOICES, RunSchedule
+from model_check.world.judges.notes import CHOICES, RunSchedule
+from model_check.world.runner.process import RunSpec
+from model_check.world.runs import RefusedSettings, RunManner, run_and_check, start_run, varied
 from tests.support.edits import TextEdit
 from tests.support.go_world import WorldBuilder
 

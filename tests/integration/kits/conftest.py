@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 
+from model_check.building.projects.build import build_project
+from model_check.building.projects.file import find_project
 from model_check.cli.main import run
-from model_check.targets.projects.build import build_project
-from model_check.targets.projects.file import find_project
 from tests.support.libraries import require_tools
 from tests.support.projects import commit, git, write
 

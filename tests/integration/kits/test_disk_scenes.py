@@ -4,15 +4,15 @@ from contextlib import closing
 
 import pytest
 
-from model_check.kernel.deadline import Deadline
 from model_check.plan.adapter.subject import adapter_subject
 from model_check.plan.search import DiskRuns
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
-from model_check.runs.guided.disks import DiskSearch
+from model_check.simulator.guided.disks import DiskSearch
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.setup import AdapterSetup
+from model_check.support.deadline import Deadline
 
 
 def setup_of(command, words):

@@ -7,13 +7,13 @@ from pathlib import Path
 
 import pytest
 
-from model_check.targets.projects import copies
-from model_check.targets.projects.adapter_files import project_tree
-from model_check.targets.projects.base import built_base, choose_project_base
-from model_check.targets.projects.build import build_project
-from model_check.targets.projects.file import find_project
-from model_check.targets.projects.probed import WITH_LINE_NUMBERS
-from tests.projects.test_project_base import printed
+from model_check.building.projects import copies
+from model_check.building.projects.adapter_files import project_tree
+from model_check.building.projects.base import built_base, choose_project_base
+from model_check.building.projects.build import build_project
+from model_check.building.projects.file import find_project
+from model_check.building.projects.probed import WITH_LINE_NUMBERS
+from tests.building.test_project_base import printed
 from tests.support import projects
 from tests.support.projects import commit, project_file, write
 

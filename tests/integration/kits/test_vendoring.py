@@ -4,11 +4,11 @@ from pathlib import Path
 
 import pytest
 
+from model_check.building.projects.base import choose_project_base
+from model_check.building.projects.build import build_project
+from model_check.building.projects.copies import built_copy
+from model_check.building.projects.file import find_project
 from model_check.cli.main import run
-from model_check.targets.projects.base import choose_project_base
-from model_check.targets.projects.build import build_project
-from model_check.targets.projects.copies import built_copy
-from model_check.targets.projects.file import find_project
 from tests.integration.packaging.shell import succeed
 from tests.support.projects import commit, repository, write
 

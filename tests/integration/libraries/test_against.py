@@ -8,19 +8,19 @@ from pathlib import Path
 
 import pytest
 
+from model_check.building import catalogue
+from model_check.building.errors import TargetError
 from model_check.cli.main import run
 from model_check.plan.plan import SEARCHES
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
-from model_check.runs.against import nearby
-from model_check.runs.against.replay import Occurrence, listing_run, violations_by
-from model_check.runs.run import Run
-from model_check.runs.stabilize import stabilize
+from model_check.simulator.against import nearby
+from model_check.simulator.against.replay import Occurrence, listing_run, violations_by
+from model_check.simulator.run import Run
+from model_check.simulator.stabilize import stabilize
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.setup import AdapterSetup
-from model_check.targets import catalogue
-from model_check.targets.errors import TargetError
 from raft_ref import ElectionTimeout, HeartbeatTimeout
 from raft_ref.examples import toy
 from tests.support import in_process
@@ -77,7 +77,7 @@ def conform(monkeypatch, capsys, tmp_path):
             raise TargetError("syntax error")
         return sys.executable, str(path)
 
-    monkeypatch.setattr("model_check.targets.loaders.library.built", built)
+    monkeypatch.setattr("model_check.building.loaders.library.built", built)
 
     def check(old, new, *options):
         text = Path(toy.__file__).read_text("utf-8")
@@ -108,7 +108,7 @@ def test_a_pass_without_violations_names_its_base(conform):
 
 
 def test_an_old_bug_passes_in_every_report_and_is_not_shortened(conform, monkeypatch):
-    monkeypatch.delattr("model_check.runs.removal_orders._Shortener")
+    monkeypatch.delattr("model_check.simulator.removal_orders._Shortener")
     options = AGAINST, "--github", "--junit=junit.xml", "--html=page.html", "--stop-at-first"
     code, out, report = conform([forgets_vote(1, 2, 3)], [SMALL_BATCHES], *options)
     assert (code, report["verdict"], report["findings"]) == (0, "violates", [])

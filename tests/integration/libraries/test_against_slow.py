@@ -2,9 +2,9 @@
 
 import pytest
 
+from model_check.building.catalogue import choose, libraries
+from model_check.building.known_bugs import known_bugs_of, matching_bugs, without_consequences
 from model_check.stepped.confirming.signatures import signatures_of
-from model_check.targets.catalogue import choose, libraries
-from model_check.targets.known_bugs import known_bugs_of, matching_bugs, without_consequences
 from tests.support.edits import TextEdit, edited_release
 from tests.support.libraries import played_on, report_on
 

@@ -6,7 +6,7 @@ import sys
 
 import pytest
 
-from model_check.targets.catalogue import SHIPPED
+from model_check.building.catalogue import SHIPPED
 from tests.integration.packaging.shell import attempt, succeed
 from tests.support.libraries import LIBRARIES, require_tools
 from tests.support.library_builds import (

@@ -7,7 +7,7 @@ import re
 
 import pytest
 
-from model_check.targets.catalogue import libraries
+from model_check.building.catalogue import libraries
 from tests.support.libraries import report_on
 from tests.support.library_builds import (
     BUILT_ON_EACH_COMMIT,

@@ -6,8 +6,8 @@ import re
 
 import pytest
 
-from model_check.targets.coverage.llvm import LlvmMeter
-from model_check.targets.errors import TargetError
+from model_check.building.coverage.llvm import LlvmMeter
+from model_check.building.errors import TargetError
 from tests.support.libraries import report_on
 
 pytestmark = pytest.mark.slow("libraries")

@@ -7,12 +7,12 @@ from contextlib import closing
 
 import pytest
 
+from model_check.building.catalogue import choose
 from model_check.encoding.messages import message_in
 from model_check.raft.custom_events import custom_event
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.observed import Arrival
 from model_check.stepped.protocol.process import AdapterFailed
-from model_check.targets.catalogue import choose
 from raft_ref import ElectionTimeout
 from raft_ref.disk import WriteCompleted
 from raft_ref.types import role_name

@@ -7,11 +7,11 @@ from pathlib import Path
 
 import pytest
 
+from model_check.building import catalogue
+from model_check.building.build import built
+from model_check.building.checkout import mirror
+from model_check.building.errors import TargetError
 from model_check.cli.main import run
-from model_check.targets import catalogue
-from model_check.targets.build import built
-from model_check.targets.checkout import mirror
-from model_check.targets.errors import TargetError
 from tests.support.labs import CHECKOUT
 from tests.support.libraries import require_tools
 
@@ -46,7 +46,7 @@ def test_a_library_is_built_for_this_machine(
     mirror(FILES, root := tmp_path / "files")
     (root / "no steering").mkdir()
     monkeypatch.setattr(catalogue, "SHIPPED", root)
-    monkeypatch.setattr("model_check.targets.go_runtime.STEERING", root / "no steering")
+    monkeypatch.setattr("model_check.building.go_runtime.STEERING", root / "no steering")
     command = built(catalogue.choose("toy", root / "fork"))
     assert b"the fork" in subprocess.check_output(command, stderr=subprocess.STDOUT)  # noqa: S603
 

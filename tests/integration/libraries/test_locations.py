@@ -6,15 +6,15 @@ import re
 
 import pytest
 
+from model_check.building.catalogue import choose
+from model_check.building.coverage.meter import ProbeMeter
+from model_check.building.loaders import library_build
 from model_check.cli import schedule
 from model_check.conform.answer import answer_of
 from model_check.conform.locations import located
+from model_check.locating import recording
 from model_check.output.annotations import annotations_of
 from model_check.stepped.protocol.cluster import Adapter
-from model_check.targets.catalogue import choose
-from model_check.targets.coverage.meter import ProbeMeter
-from model_check.targets.loaders import library_build
-from model_check.targets.locating import recording
 from raft_ref import ElectionTimeout
 from tests.support.edits import TextEdit, edited_release
 from tests.support.libraries import adapter_command, report_on, run_on

@@ -6,10 +6,10 @@ from pathlib import Path
 
 import pytest
 
-from model_check.targets.catalogue import choose
-from model_check.targets.checkout import mirror
-from model_check.targets.known_bugs import shipped_schedules
-from model_check.targets.release import release_files
+from model_check.building.catalogue import choose
+from model_check.building.checkout import mirror
+from model_check.building.known_bugs import shipped_schedules
+from model_check.building.release import release_files
 from spec.observation.observed_step import ShutDown
 from tests.support.java import compiled, output_of
 from tests.support.libraries import (

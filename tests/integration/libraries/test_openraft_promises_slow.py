@@ -11,10 +11,10 @@ from pathlib import Path
 
 import pytest
 
+from model_check.building.catalogue import choose
+from model_check.building.checkout import mirror
+from model_check.building.release import release_files
 from model_check.stepped.confirming.signatures import signatures_of
-from model_check.targets.catalogue import choose
-from model_check.targets.checkout import mirror
-from model_check.targets.release import release_files
 from tests.support.libraries import LIBRARIES, adapter_command, played_on, require_tools
 
 pytestmark = pytest.mark.slow("libraries")

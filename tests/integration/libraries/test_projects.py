@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from model_check.runs.against import nearby
+from model_check.simulator.against import nearby
 from raft_ref.examples import toy
 from tests.support import projects
 from tests.support.projects import commit, git, project_file, write

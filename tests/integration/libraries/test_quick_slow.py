@@ -2,7 +2,7 @@
 
 import pytest
 
-from model_check.targets.catalogue import libraries
+from model_check.building.catalogue import libraries
 from tests.support import hashicorp
 from tests.support.libraries import report_on
 

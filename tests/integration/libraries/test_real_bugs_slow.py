@@ -14,12 +14,12 @@ from pathlib import Path
 import pytest
 
 from model_check.bench.real_bugs.corpus import files_with_bug, select_bugs
-from model_check.targets.build import adapter_variants
-from model_check.targets.catalogue import choose
-from model_check.targets.checkout import Files, mirror, read_files
-from model_check.targets.processes import run_tool
-from model_check.targets.release import release_files, temporary_project
-from model_check.targets.toolchain import Toolchain
+from model_check.building.build import adapter_variants
+from model_check.building.catalogue import choose
+from model_check.building.checkout import Files, mirror, read_files
+from model_check.building.processes import run_tool
+from model_check.building.release import release_files, temporary_project
+from model_check.building.toolchain import Toolchain
 from tests.support.libraries import LIBRARIES, require_tools
 from tests.support.library_builds import PLUGIN
 

@@ -6,7 +6,7 @@ import re
 
 import pytest
 
-from model_check.web.explorer.recordings import finding_files
+from model_check.explorer.recordings import finding_files
 from tests.regenerate.findings import library_recording_of, replayed_by
 
 pytestmark = pytest.mark.slow("libraries")

@@ -5,24 +5,29 @@ from contextlib import closing, contextmanager
 import pytest
 
 from model_check.bench.real_bugs.corpus import files_with_bug, select_bugs
+from model_check.building.build import built
+from model_check.building.catalogue import choose
+from model_check.building.checkout import mirror
+from model_check.building.loaders.library import load_library
+from model_check.building.release import release_files
+from model_check.building.session import BuildSession
 from model_check.cli.schedule import read_schedule
 from model_check.conform.replay import scheduled_setup
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
-from model_check.runs.against.nearby import NearbySearch
-from model_check.runs.against.replay import Occurrence, TolerantReplay, listing_run, violations_by
-from model_check.runs.run import Run, RunMove
+from model_check.simulator.against.nearby import NearbySearch
+from model_check.simulator.against.replay import (
+    Occurrence,
+    TolerantReplay,
+    listing_run,
+    violations_by,
+)
+from model_check.simulator.run import Run, RunMove
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.schedules.interpreter import play_schedule
 from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.servers.against import AdapterBuild
 from model_check.stepped.setup import AdapterSetup
-from model_check.targets.build import built
-from model_check.targets.catalogue import choose
-from model_check.targets.checkout import mirror
-from model_check.targets.loaders.library import load_library
-from model_check.targets.release import release_files
-from model_check.targets.session import BuildSession
 from raft_ref import ReadRequest
 from raft_ref.disk import WriteCompleted
 from tests.support.edits import TextEdit, edited_release

@@ -12,7 +12,6 @@ import pytest
 
 from model_check.cli.main import run
 from model_check.kernel import checkpoints
-from model_check.kernel.deadline import Deadline
 from model_check.kernel.engine.resuming import Checkpointer
 from model_check.output.report import as_json
 from model_check.plan.core import CoreSubject
@@ -24,6 +23,7 @@ from model_check.stepped.exploring.table import Table
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.vectors.earlier_suites import check_earlier_suite, release_of
 from model_check.stepped.vectors.reading import read_suite
+from model_check.support.deadline import Deadline
 from tests.migrations.stored_files import OPENINGS, enter_copy, opening
 
 

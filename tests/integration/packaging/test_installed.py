@@ -12,8 +12,8 @@ from zipfile import ZipFile
 
 import pytest
 
-from model_check.kernel.deadline import Deadline
 from model_check.kernel.engine import prepared
+from model_check.support.deadline import Deadline
 from raft_ref.entry import OURS
 from tests.integration.packaging.shell import UV, attempt, succeed
 from tests.support.doc_examples import examples

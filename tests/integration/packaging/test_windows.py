@@ -11,7 +11,7 @@ import click
 import pytest
 
 from model_check.cli.main import cli
-from raft_ref.entry.systems import NEEDS_POSIX
+from raft_ref.support.systems import NEEDS_POSIX
 from spec import formats
 from tests.integration.packaging.shell import attempt, succeed
 from tests.support.paths import TESTS, TRACES

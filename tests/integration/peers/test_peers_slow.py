@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
+from model_check.explorer.recordings import finding_files
 from model_check.raft.bounds import Bounds
-from model_check.web.explorer.recordings import finding_files
 from tests.integration.peers.test_peers import (
     FIGURE_3,
     FOUR_TERMS,

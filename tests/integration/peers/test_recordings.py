@@ -2,8 +2,8 @@
 
 from dataclasses import replace
 
-from model_check.recorded.traces.judge import judge_trace
-from model_check.recorded.traces.native.reader import read
+from model_check.trace.judge import judge_trace
+from model_check.trace.native.reader import read
 from spec.monitor.profiles import PROFILES
 from tests.support.recorded_runs import placed
 from tests.trace.test_traces_changes import recorded

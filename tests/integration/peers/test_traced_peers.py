@@ -11,10 +11,10 @@ from collections.abc import Callable
 
 import pytest
 
-from model_check.recorded.traces.files import read_trace
-from model_check.recorded.traces.judge import judge_trace
-from model_check.recorded.traces.steps import MessageArrival, endpoints_of
-from model_check.recorded.traces.whole import Trace
+from model_check.trace.files import read_trace
+from model_check.trace.judge import judge_trace
+from model_check.trace.steps import MessageArrival, endpoints_of
+from model_check.trace.whole import Trace
 from raft_ref import Index, Restart
 from spec.monitor.profiles import PAPER, PROFILES
 from tests.support.paths import PEERS

@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 import pytest
 
-from model_check.recorded.threaded.runs import HarnessRun, RunManner, run_and_check
+from model_check.world.runs import HarnessRun, RunManner, run_and_check
 from tests.support.linux_programs import program_harness
 
 

@@ -7,15 +7,15 @@ from pathlib import Path
 
 import pytest
 
+from model_check.building.projects.build import build_project
+from model_check.building.projects.file import find_project
 from model_check.cli.main import run
 from model_check.findings.races import accepts
 from model_check.findings.signature import Signature
-from model_check.recorded.threaded.accepted_losses import without_accepted_losses
-from model_check.recorded.threaded.harness import Harness
-from model_check.recorded.threaded.runs import run_and_check
-from model_check.recorded.threaded.scenes import scene_seeds
-from model_check.targets.projects.build import build_project
-from model_check.targets.projects.file import find_project
+from model_check.world.accepted_losses import without_accepted_losses
+from model_check.world.harness import Harness
+from model_check.world.runs import run_and_check
+from model_check.world.scenes import scene_seeds
 
 pytestmark = pytest.mark.skipif(
     not shutil.which("go") or platform.machine() != "x86_64", reason="needs go on x86-64"

@@ -2,8 +2,8 @@
 
 import pytest
 
-from model_check.recorded.threaded.runs import RunManner, run_and_check
-from model_check.recorded.threaded.world.notes import CHOICES
+from model_check.world.judges.notes import CHOICES
+from model_check.world.runs import RunManner, run_and_check
 from tests.support.linux_programs import example_harness
 
 pytestmark = pytest.mark.slow("programs")

@@ -5,8 +5,8 @@ from itertools import repeat
 import pytest
 
 from model_check.findings.stall import PROGRESS
-from model_check.recorded.threaded.runs import run_and_check
-from model_check.recorded.threaded.scenes import scene_seeds
+from model_check.world.runs import run_and_check
+from model_check.world.scenes import scene_seeds
 from tests.support.linux_programs import example_harness, needs_supervisor
 
 pytestmark = needs_supervisor

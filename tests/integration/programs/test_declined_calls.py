@@ -6,8 +6,8 @@ from itertools import repeat
 import pytest
 
 from model_check.cli.main import run
-from model_check.recorded.threaded.runs import RefusedSettings, run_and_check
-from model_check.recorded.threaded.scenes import scene_seeds
+from model_check.world.runs import RefusedSettings, run_and_check
+from model_check.world.scenes import scene_seeds
 from tests.support.answers import flat
 from tests.support.linux_programs import example_harness, needs_supervisor, python
 

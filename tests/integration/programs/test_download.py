@@ -16,9 +16,9 @@ from zipfile import ZipFile
 import pytest
 import trustme
 
-from model_check.targets import go_download, supervisor
-from model_check.targets.errors import TargetError
-from model_check.targets.go_download import _VERSION, downloaded_go
+from model_check.building import go_download, supervisor
+from model_check.building.errors import TargetError
+from model_check.building.go_download import _VERSION, downloaded_go
 
 pytestmark = pytest.mark.skipif(platform.machine() != "x86_64", reason="needs x86-64")
 

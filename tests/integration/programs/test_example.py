@@ -7,13 +7,13 @@ from pathlib import Path
 
 import pytest
 
+from model_check.building.projects.build import build_project
+from model_check.building.projects.file import find_project
 from model_check.cli.main import run
-from model_check.recorded.threaded.harness import Harness
-from model_check.recorded.threaded.runs import RunManner, run_and_check
-from model_check.recorded.threaded.scenes import scene_seeds
-from model_check.recorded.threaded.world.effects import LOST_WRITE
-from model_check.targets.projects.build import build_project
-from model_check.targets.projects.file import find_project
+from model_check.world.harness import Harness
+from model_check.world.judges.effects import LOST_WRITE
+from model_check.world.runs import RunManner, run_and_check
+from model_check.world.scenes import scene_seeds
 
 pytestmark = pytest.mark.skipif(
     not shutil.which("go") or platform.machine() != "x86_64", reason="needs go on x86-64"

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from model_check.recorded.threaded.runs import RunManner, run_and_check
-from model_check.recorded.threaded.world.notes import RunSchedule
+from model_check.world.judges.notes import RunSchedule
+from model_check.world.runs import RunManner, run_and_check
 from tests.support import linux_choices
 from tests.support.edits import TextEdit
 from tests.support.linux_choices import CHOICES, expected, items_of

@@ -5,8 +5,8 @@ import re
 
 import pytest
 
-from model_check.recorded.threaded.runs import RunManner, run_and_check
-from model_check.recorded.threaded.world.notes import RunSchedule
+from model_check.world.judges.notes import RunSchedule
+from model_check.world.runs import RunManner, run_and_check
 from tests.support.linux_programs import python
 
 SECOND = 10**9

@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from model_check.recorded.threaded.runs import RunManner, run_and_check
-from model_check.recorded.threaded.world.notes import RunSchedule
+from model_check.world.judges.notes import RunSchedule
+from model_check.world.runs import RunManner, run_and_check
 
 pytestmark = pytest.mark.skipif(not shutil.which("gcc"), reason="needs gcc")
 

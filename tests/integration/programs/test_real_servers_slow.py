@@ -9,8 +9,8 @@ from typing import NamedTuple
 import pytest
 
 from model_check.cli.main import run
-from model_check.recorded.threaded.runs import RunManner, run_and_check
-from model_check.recorded.threaded.scenes import scene_seeds
+from model_check.world.runs import RunManner, run_and_check
+from model_check.world.scenes import scene_seeds
 from tests.support.answers import flat
 from tests.support.linux_programs import program_harness, runs_of
 

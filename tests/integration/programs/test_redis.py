@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 
-from model_check.recorded.threaded.runs import RunManner, run_and_check
-from model_check.recorded.threaded.scenes import scene_seeds
-from model_check.recorded.threaded.world.effects import LOST_WRITE
+from model_check.world.judges.effects import LOST_WRITE
+from model_check.world.runs import RunManner, run_and_check
+from model_check.world.scenes import scene_seeds
 from tests.support.linux_programs import needs_supervisor, program_harness
 
 pytestmark = [

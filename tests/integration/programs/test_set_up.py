@@ -5,15 +5,15 @@ from itertools import repeat
 
 import pytest
 
+from model_check.building.errors import AdapterError
 from model_check.cli.main import run
-from model_check.recorded.runner.process import RunSpec
-from model_check.recorded.threaded.harness import UPGRADE_SEED
-from model_check.recorded.threaded.runs import RunManner, run_and_check, start_run
-from model_check.recorded.threaded.scenes import scene_seeds
-from model_check.recorded.threaded.world.effects import LOST_WRITE
-from model_check.recorded.threaded.world.judges import judge_run
-from model_check.recorded.threaded.world.notes import RunSchedule
-from model_check.targets.errors import AdapterError
+from model_check.world.harness import UPGRADE_SEED
+from model_check.world.judges.effects import LOST_WRITE
+from model_check.world.judges.notes import RunSchedule
+from model_check.world.judges.run import judge_run
+from model_check.world.runner.process import RunSpec
+from model_check.world.runs import RunManner, run_and_check, start_run
+from model_check.world.scenes import scene_seeds
 from tests.support.answers import flat
 from tests.support.linux_programs import example_harness, needs_supervisor
 

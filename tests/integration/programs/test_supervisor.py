@@ -12,8 +12,8 @@ from dataclasses import replace
 import psutil
 import pytest
 
-from model_check.recorded.threaded.runs import RefusedSettings, RunManner, run_and_check
-from model_check.recorded.threaded.world.notes import RunSchedule
+from model_check.world.judges.notes import RunSchedule
+from model_check.world.runs import RefusedSettings, RunManner, run_and_check
 from tests.support.linux_programs import python
 
 SECOND = 10**9

@@ -20,13 +20,13 @@ from model_check.kernel.engine import search
 from model_check.kernel.engine.explorer import explore as on_threads
 from model_check.kernel.engine.search import EngineOptions
 from model_check.kernel.explore import UNLIMITED, Budget, Exploration, Figures
-from model_check.kernel.worker_processes import LOSS, ClusterUnavailable, WorkerLost
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.mutants import MUTANTS
 from model_check.stepped.exploring.learner import Learner
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.core import COMMAND
+from model_check.support.worker_processes import LOSS, ClusterUnavailable, WorkerLost
 from raft_ref import ElectionTimeout
 from tests.kernel.test_engine_checkpoints import CASES, RAFT, TWO, result, saving
 from tests.support.engines import summary

@@ -4,7 +4,7 @@ import shlex
 from pathlib import Path
 
 from model_check.adapters.skeletons import SKELETONS, skeleton_files
-from model_check.targets.checkout import mirror
+from model_check.building.checkout import mirror
 from tests.integration.packaging.shell import succeed
 
 

@@ -6,7 +6,6 @@ import pytest
 
 from model_check.adapters.skeletons import SKELETONS
 from model_check.cli.main import run
-from model_check.kernel.deadline import Deadline
 from model_check.plan.adapter.subject import adapter_subject
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
@@ -14,6 +13,7 @@ from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.setup import AdapterSetup
 from model_check.stepped.simulation.search import SimulationSearch
+from model_check.support.deadline import Deadline
 from tests.integration.packaging.shell import succeed
 from tests.integration.simulation.skeletons import java_launcher, write_skeleton
 

@@ -5,7 +5,7 @@ These tests run here on Go's simulator, and in `.ci/slow adapters` on Rust's and
 
 import pytest
 
-from model_check.runs.failures import has_hung
+from model_check.simulator.failures import has_hung
 from model_check.stepped.protocol.cluster import Cluster
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.simulation.search import SimulationSearch

@@ -11,9 +11,9 @@ from pathlib import Path
 
 import pytest
 
+from model_check.building.checkout import mirror
 from model_check.cli.main import run
 from model_check.conform.answer.stepped.plan import plan_summary
-from model_check.kernel.deadline import Deadline
 from model_check.plan.adapter.subject import adapter_subject
 from model_check.plan.progress import SLOW_SIMULATION, describe_last_search, describe_progress
 from model_check.plan.results import SearchResult
@@ -28,7 +28,7 @@ from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.setup import AdapterSetup
 from model_check.stepped.simulation import requests
 from model_check.stepped.simulation.search import REQUEST_STEPS, TRIAL_STEPS, SimulationSearch
-from model_check.targets.checkout import mirror
+from model_check.support.deadline import Deadline
 from tests.integration.packaging.shell import succeed
 from tests.integration.simulation.skeletons import write_skeleton
 from tests.support.deadlines import out_of_time_when, use_deadline
@@ -293,8 +293,8 @@ def test_only_an_exit_that_the_base_lacks_is_new(faulty, monkeypatch, tmp_path, 
 
     manifest = b'name = "toy"\nlanguage = "go"\npackage = "toy"\nversions = ["1.0.0"]'
     mirror({"toy/library.toml": manifest}, tmp_path / "shipped")
-    monkeypatch.setattr("model_check.targets.catalogue.SHIPPED", tmp_path / "shipped")
-    monkeypatch.setattr("model_check.targets.loaders.library.built", built)
+    monkeypatch.setattr("model_check.building.catalogue.SHIPPED", tmp_path / "shipped")
+    monkeypatch.setattr("model_check.building.loaders.library.built", built)
     monkeypatch.setattr("model_check.plan.subject.Subject.plan", lambda *_: [SEARCH])
     options = "--source=.", "--against=1.0.0", "--workers=1", "--stop-at-first"
     report = report_on("toy", "conform", *options)

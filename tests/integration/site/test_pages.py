@@ -11,6 +11,9 @@ import pytest
 from model_check.cli.main import run
 from model_check.kernel.actions import Deliver, Occur
 from model_check.kernel.counterexample import replay
+from model_check.pages.captions import brief
+from model_check.pages.diagram import PADDING, diagram
+from model_check.pages.proof import proof_drawing
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.mutant_run import run_mutant
@@ -19,9 +22,6 @@ from model_check.raft.runs.replays import run_of_mutant
 from model_check.raft.setup import NetworkName
 from model_check.raft.system import RaftAction
 from model_check.stepped.describe import describe_way
-from model_check.web.pages.captions import brief
-from model_check.web.pages.diagram import PADDING, diagram
-from model_check.web.pages.proof import proof_drawing
 from raft_ref import (
     AppendEntries,
     AppendEntriesReply,

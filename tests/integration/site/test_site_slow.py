@@ -17,9 +17,9 @@ from playwright.sync_api import Browser, Page, expect
 
 from docs.site.browser import TOOLS, write_explorer
 from docs.site.links import broken_links
+from model_check.explorer.recordings import finding_files
+from model_check.explorer.scenarios import SCENARIOS
 from model_check.raft.mutants import MUTANTS
-from model_check.web.explorer.recordings import finding_files
-from model_check.web.explorer.scenarios import SCENARIOS
 from spec.rules import RULES_BY_ID
 from tests.support.explorer import PAGES, step_through_figure_8
 from tests.support.explorer_tours import TOURS

@@ -26,11 +26,11 @@ from model_check.explain.exploration import (
     warnings,
 )
 from model_check.explain.notes import Note, notes_on_unsent
-from model_check.kernel.stop_reason import limit_of
 from model_check.output.rows import count
 from model_check.stepped.coverage import Untested, describe_shortfalls
 from model_check.stepped.describe import server_name
 from model_check.stepped.exploring.exploration import Conformance
+from model_check.support.stop_reason import limit_of
 
 
 def explore_summary(result: Conformance) -> SearchSummary:

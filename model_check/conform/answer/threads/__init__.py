@@ -18,12 +18,12 @@ from model_check.explain.advice import advice_after_stop
 from model_check.explain.notes import note_rows
 from model_check.findings.grouping import ViolationGroup
 from model_check.kernel.monitor import TOTALITY
-from model_check.kernel.stop_reason import limit_of
 from model_check.output.answer import FIRST_ONLY, Answer, Cause, Replay, Row, Section
 from model_check.output.rows import count
-from model_check.recorded.runner.process import printed_text
-from model_check.recorded.threaded.search import RUNS, WORLD_RUNS, ThreadedResult
-from model_check.recorded.threaded.tally import SimilarViolations
+from model_check.support.stop_reason import limit_of
+from model_check.world.runner.process import printed_text
+from model_check.world.search import RUNS, WORLD_RUNS, ThreadedResult
+from model_check.world.tally import SimilarViolations
 
 
 def threaded_answer(outcome: ThreadedOutcome) -> Answer:

@@ -10,9 +10,9 @@ from math import inf
 from posixpath import basename
 from typing import NamedTuple
 
-from model_check.recorded.threaded.runs import HarnessRun
-from model_check.recorded.threaded.sources import without_numbers
-from model_check.recorded.threaded.world.story import StoryEvent
+from model_check.world.judges.story import StoryEvent
+from model_check.world.runs import HarnessRun
+from model_check.world.sources import without_numbers
 
 MOST_CHOSEN = 3
 _LINE = re.compile(r"\[(?P<ms>[\d.]+) ms server (?P<id>\d+)\] (?:[\d/:.TZ+ -]{8,} )?(?P<text>.*)")
@@ -53,7 +53,8 @@ def chosen_lines(
     usual = _kinds_in(usual_output)
     alarming = [it for it in lines if _is_alarming(it.text)]
     kinds = [without_numbers(line.text) for line in alarming]
-    times, last = Counter(kinds), dict(zip(kinds, alarming, strict=True))
+    times = Counter(kinds)
+    last = dict(zip(kinds, alarming, strict=True))
     rarest = sorted(last.keys() - usual, key=lambda kind: (times[kind], -last[kind].time, kind))
     rarest.sort(key=lambda kind: not _UNEXPECTED.search(kind))
     own = [it for it in lines if it.server == crashed and not _UNHELPFUL.match(it.text)]
@@ -70,10 +71,12 @@ def warnings_after(
     damage to a single server often does no harm. Failing that, a line must be unusual, and either
     a warning or about the file.
     """
-    usual, found = _kinds_in(usual_output), {}
+    usual = _kinds_in(usual_output)
+    found = {}
     for crash in (it for it in story if it.files):
         ends = (it.time for it in story if it.crashed == crash.crashed and it.time > crash.time)
-        end, names = min(ends, default=inf), (re.escape(basename(it)) for it in crash.files)
+        end = min(ends, default=inf)
+        names = (re.escape(basename(it)) for it in crash.files)
         name = re.compile(rf"(?<![\w.-])(?:{'|'.join(names)})(?![\w-]|\.\w)")
         own = [it for it in lines if it.server == crash.crashed and crash.time < it.time <= end]
         unusual = [it for it in own if without_numbers(it.text) not in usual]

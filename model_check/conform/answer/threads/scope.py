@@ -12,10 +12,10 @@ from model_check.findings.controls import describe_noticed
 from model_check.output.answer import Row
 from model_check.output.rows import count
 from model_check.raft.disk_faults import DISK_FAULTS
-from model_check.recorded.threaded.world.notes import LeftOut
-from model_check.recorded.threaded.world.scope import FIGURE_3, CheckScope
-from model_check.recorded.threaded.world.story import time_text
 from model_check.support.advice import Advice
+from model_check.world.judges.notes import LeftOut
+from model_check.world.judges.scope import FIGURE_3, CheckScope
+from model_check.world.judges.story import time_text
 
 _SOURCES_OF_DIFFERENCE = (
     "Look for the use of a pointer's address, a process id, a path, or a file that outlasts a run"

@@ -24,25 +24,19 @@ from model_check.findings.settings import settings_phrase
 from model_check.findings.severity import severity_of
 from model_check.findings.stall import PROGRESS
 from model_check.findings.visibility import UNSEEN_REASONS
+from model_check.histories.answer import wrong_answer_finding
 from model_check.kernel.monitor import TOTALITY
 from model_check.linearizability.stores.check import RefutedLines
 from model_check.output.answer import Finding, Row, RunStep
 from model_check.output.rows import count
-from model_check.recorded.histories.answer import wrong_answer_finding
-from model_check.recorded.threaded.examples.shorten import FEW_FAULTS
-from model_check.recorded.threaded.sources import (
-    MOST_FRAMES,
-    Crash,
-    NotedFinding,
-    RunFinding,
-    StackFrame,
-)
-from model_check.recorded.threaded.steps import BrokenStep
-from model_check.recorded.threaded.tally import SimilarViolations, runs_of
-from model_check.recorded.threaded.world.effects import LOST_WRITE, REPEATED_WRITE
-from model_check.recorded.threaded.world.story import EventKind, StoryEvent, story_of, time_text
-from model_check.recorded.wire.answer import wire_findings
-from model_check.recorded.wire.report import WireFinding
+from model_check.wire.answer import wire_findings
+from model_check.wire.report import WireFinding
+from model_check.world.examples.shorten import FEW_FAULTS
+from model_check.world.judges.effects import LOST_WRITE, REPEATED_WRITE
+from model_check.world.judges.story import EventKind, StoryEvent, story_of, time_text
+from model_check.world.sources import MOST_FRAMES, Crash, NotedFinding, RunFinding, StackFrame
+from model_check.world.steps import BrokenStep
+from model_check.world.tally import SimilarViolations, runs_of
 
 _GOAL = (
     "A healthy, connected majority commits. After the faults have ended, each member catches up, "
@@ -58,7 +52,8 @@ _WEIGHTS: dict[EventKind, int] = {
     "evidence": 3,
     "violation": 5,
 }
-_HARMFUL_WEIGHT, _WARNING_WEIGHT = 4.5, 4.25
+_HARMFUL_WEIGHT = 4.5
+_WARNING_WEIGHT = 4.25
 """A crash whose files explain the violation, and the server's warning about them, come before all
 other evidence, which only shows the harm."""
 _NEEDED_WEIGHT = 3.5
@@ -182,15 +177,18 @@ def _told(group: SimilarViolations, seen: str, *, is_located: bool) -> Finding:
     named with the other places in the source."""
     finding = group.finding
     rule = finding.consequence[0] if finding.consequence else finding.rule
-    harm, wire = finding.harm or finding, finding.evidence
+    harm = finding.harm or finding
+    wire = finding.evidence
     later = ""
     if finding.consequence and not finding.harm:  # a library's harness gives only its line
         later = f"the same run then {_HARM_WORDS[rule]} (line {finding.consequence[1]})"
     files = " and ".join(dict.fromkeys(loss.file for loss in group.lost_files or ()))
     # The run shows only the order of the two. Another bug may have done the harm.
-    title, other = harm.summary, ("earlier", finding.summary)
+    title = harm.summary
+    other = ("earlier", finding.summary)
     if finding.signature.key in (LOST_WRITE, REPEATED_WRITE):
-        title, other = finding.summary, ("later", harm.summary)
+        title = finding.summary
+        other = ("later", harm.summary)
     rows: list[Row] = [
         ("run", settings_phrase(group.run.settings)),
         other if finding.harm else ("", ""),
@@ -236,7 +234,8 @@ def other_rules(cause: ViolationGroup[SimilarViolations]) -> list[str]:
 
 
 def _describe_frequency(cause: ViolationGroup[SimilarViolations], runs: int) -> str:
-    group, text = cause.worst, f"in {runs_of(cause.findings):,} of {runs:,} runs"
+    group = cause.worst
+    text = f"in {runs_of(cause.findings):,} of {runs:,} runs"
     if group.run.world:
         is_common = all(it.needs & it.run.unusual for it in cause.findings)
         text += ", all after a loss of unsynced data" * bool(is_common and group.lost_files)
@@ -295,6 +294,7 @@ def _extent(group: SimilarViolations) -> str:
         return ""
     faults = sum(item["kind"] != "writeback" for item in schedule.faults)
     size = f"{count(faults, 'fault')} and {count(schedule.commands, 'command')}"
-    servers, spares = count(group.run.world.servers, "server"), group.run.world.spares
+    servers = count(group.run.world.servers, "server")
+    spares = group.run.world.spares
     servers += f" and {count(spares, 'spare')}" if spares else ""
     return f"{servers}, {size}, and then a fault-free phase:"

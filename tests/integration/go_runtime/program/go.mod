@@ -4,4 +4,4 @@ go 1.26
 
 require raftref/goroutines v0.0.0
 
-replace raftref/goroutines => ../../../../adapters/kits/goroutines
+replace raftref/goroutines => ../../../../adapters/kits/world

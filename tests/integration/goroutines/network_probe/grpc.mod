@@ -15,4 +15,4 @@ require (
 	google.golang.org/protobuf v1.36.12 // indirect
 )
 
-replace raftref/goroutines => ../../../../adapters/kits/goroutines
+replace raftref/goroutines => ../../../../adapters/kits/world

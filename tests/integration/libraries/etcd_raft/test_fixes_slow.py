@@ -7,10 +7,10 @@ from collections import ChainMap
 
 import pytest
 
-from model_check.targets.catalogue import choose
-from model_check.targets.known_bugs import known_bugs_of
-from model_check.targets.processes import run_tool
-from model_check.targets.release import temporary_project
+from model_check.building.catalogue import choose
+from model_check.building.known_bugs import known_bugs_of
+from model_check.building.processes import run_tool
+from model_check.building.release import temporary_project
 from tests.integration.libraries.etcd_raft import ATOMIC_SNAPSHOT_FLAGS
 from tests.support.edits import edited_release, read_edits
 from tests.support.libraries import played_on, report_on, run_on

@@ -25,7 +25,7 @@ def test_a_baseline_holds_for_another_seed(baseline):
 @pytest.mark.parametrize("mutant", MUTANTS)
 def test_a_baseline_hides_no_planted_bug(mutant, baseline, tmp_path, monkeypatch):
     # These runs only simplify the example of a finding. The part `hashicorp` makes them.
-    monkeypatch.setattr("model_check.recorded.threaded.reduce.REDUCING_RUNS", (0,))
+    monkeypatch.setattr("model_check.world.reduce.REDUCING_RUNS", (0,))
     source = edited_copy(tmp_path / "planted", [mutant])
     options = "--baseline", baseline, "--stop-at-first", "--save-schedule", tmp_path / "found"
     assert report_on(NAME, "conform", "--source", source, *options)["causes"]

@@ -8,14 +8,14 @@ from pathlib import Path
 
 import pytest
 
+from model_check.building.build import adapter_variants, built
+from model_check.building.catalogue import choose
+from model_check.building.checkout import mirror, read_files
+from model_check.building.known_bugs import known_bugs_of
 from model_check.findings.settings import changed_settings
-from model_check.recorded.threaded.harness import Harness
-from model_check.recorded.threaded.planning import DIRECTED, DISK_FAULTS
-from model_check.recorded.threaded.runs import RefusedSettings, run_and_check, varied
-from model_check.targets.build import adapter_variants, built
-from model_check.targets.catalogue import choose
-from model_check.targets.checkout import mirror, read_files
-from model_check.targets.known_bugs import known_bugs_of
+from model_check.world.harness import Harness
+from model_check.world.planning import DIRECTED, DISK_FAULTS
+from model_check.world.runs import RefusedSettings, run_and_check, varied
 from tests.support.hashicorp import BROKEN_PARTS, BROKEN_PROMISES, NAME, RELEASE, edited_copy
 from tests.support.libraries import LIBRARIES, require_tools
 

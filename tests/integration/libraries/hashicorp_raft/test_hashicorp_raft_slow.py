@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 
+from model_check.building.catalogue import choose
+from model_check.building.known_bugs import known_bugs_of
 from model_check.cli.main import run
-from model_check.targets.catalogue import choose
-from model_check.targets.known_bugs import known_bugs_of
 from tests.support.hashicorp import FIXES, NAME, VERSION, edited_copy
 from tests.support.libraries import report_on
 from tests.support.sizes import sized

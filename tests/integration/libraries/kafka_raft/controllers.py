@@ -14,7 +14,7 @@ from contextlib import ExitStack, suppress
 from pathlib import Path
 from typing import NamedTuple
 
-from model_check.targets.maven import Maven
+from model_check.building.maven import Maven
 from tests.integration.libraries.kafka_raft import wire
 from tests.support.java import output_of
 

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from model_check.targets.checkout import mirror
-from model_check.targets.release import release_files
+from model_check.building.checkout import mirror
+from model_check.building.release import release_files
 from tests.support.libraries import played_on, report_on, require_tools, run_on
 
 pytestmark = pytest.mark.slow("kafka_raft")

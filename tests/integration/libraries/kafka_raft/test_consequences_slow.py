@@ -6,8 +6,8 @@ from contextlib import closing
 
 import pytest
 
-from model_check.runs.consequences import stale_members
-from model_check.runs.consequences.search import ConsequenceSearch
+from model_check.simulator.consequences import stale_members
+from model_check.simulator.consequences.search import ConsequenceSearch
 from model_check.stepped.servers.adapter import AdapterServers
 from tests.support.libraries import played_on
 

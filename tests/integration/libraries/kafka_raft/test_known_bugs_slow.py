@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 
+from model_check.building.catalogue import choose
+from model_check.building.known_bugs import known_bugs_of, shipped_schedules
 from model_check.stepped.confirming.failures import failure_label
-from model_check.targets.catalogue import choose
-from model_check.targets.known_bugs import known_bugs_of, shipped_schedules
 from tests.support.edits import edited_release, read_edits
 from tests.support.java import compiled, output_of
 from tests.support.libraries import LIBRARIES, played_on, report_on, run_on

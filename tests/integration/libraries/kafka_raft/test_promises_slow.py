@@ -8,10 +8,10 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
+from model_check.building.catalogue import choose
+from model_check.building.known_bugs import known_bugs_of
 from model_check.stepped.confirming.promises import promise_findings
 from model_check.stepped.protocol.cluster import Adapter
-from model_check.targets.catalogue import choose
-from model_check.targets.known_bugs import known_bugs_of
 from tests.support.edits import edited_release, read_edits
 from tests.support.libraries import LIBRARIES, adapter_command, played_on
 

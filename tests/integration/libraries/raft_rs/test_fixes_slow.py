@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from model_check.targets.catalogue import choose
-from model_check.targets.known_bugs import known_bugs_of
+from model_check.building.catalogue import choose
+from model_check.building.known_bugs import known_bugs_of
 from tests.support.edits import TextEdit, edited_release, read_edits
 from tests.support.libraries import played_on, report_on
 

@@ -5,18 +5,18 @@ from types import SimpleNamespace
 
 import pytest
 
+from model_check.building.session import BuildSession
 from model_check.cli.schedule import read_schedule
 from model_check.conform import known_bugs
 from model_check.findings.consequence import Consequence
 from model_check.findings.grouping import ViolationGroup
 from model_check.findings.lesser_consequences import lesser_consequence
-from model_check.kernel.deadline import Deadline
 from model_check.plan.adapter.subject import search_finding
 from model_check.plan.verdict import PlanResult
 from model_check.stepped.confirming.finding import monitored_steps
 from model_check.stepped.confirming.signatures import signatures_of
 from model_check.stepped.schedules.interpreter import play_schedule
-from model_check.targets.session import BuildSession
+from model_check.support.deadline import Deadline
 from spec.properties import PROPERTY_NAMES
 from spec.rules import RULES_BY_ID
 from tests.support.libraries import LIBRARIES, played_on

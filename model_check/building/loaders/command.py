@@ -1,0 +1,31 @@
+"""Loads the target that a command starts."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+
+from model_check.building.probed import ProbedBuild
+from model_check.building.projects.probed import probed_script, python_program
+from model_check.building.session import BuildSession
+from model_check.building.target import CommandTarget, Target
+from model_check.stepped.protocol.cluster import Adapter
+
+
+def load_command(words: tuple[str, ...]) -> Target:
+    """Return the target of ``-- COMMAND``. Its sources are known if it is a Python program."""
+    return (_ScriptTarget if python_program(words) else CommandTarget).of(words)
+
+
+@dataclass(frozen=True, kw_only=True)
+class _ScriptTarget(CommandTarget):
+    """A Python program, which is traced where it is."""
+
+    has_sources: bool = True
+
+    def probed(self, settings: Adapter, session: BuildSession) -> ProbedBuild:
+        adapter = replace(settings, command=self.words)
+        return session.once(
+            (self, "probes"),
+            "a tracer for the adapter",
+            lambda: probed_script(adapter, session.scratch()),
+        )

@@ -1,0 +1,41 @@
+"""Keeps the builds and the temporary directories of one command, and shows their progress."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Hashable
+from contextlib import AbstractContextManager, ExitStack, nullcontext
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Any, TypeVar, cast
+
+_T = TypeVar("_T")
+
+
+class BuildSession(ExitStack):
+    """The state that the builds of one command share. Their results last until it is closed.
+
+    ``say`` shows a line of progress. ``building`` encloses each build, and gets its name. By
+    default, nothing is shown.
+    """
+
+    def __init__(
+        self,
+        say: Callable[[str], None] = lambda _: None,
+        building: Callable[[str], AbstractContextManager[object]] = nullcontext,
+    ) -> None:
+        super().__init__()
+        self.say = say
+        self.building = building
+        self._built: dict[Hashable, Any] = {}
+
+    def once(self, key: Hashable, name: str, build: Callable[[], _T]) -> _T:
+        """Run ``build`` once per ``key``, showing it as ``name``, and return its result."""
+        if key not in self._built:
+            with self.building(name):
+                self._built[key] = build()
+        return cast("_T", self._built[key])
+
+    def scratch(self, parent: Path | None = None) -> Path:
+        """Return a new, empty directory."""
+        temporary = TemporaryDirectory(prefix="raft-ref-", dir=parent, ignore_cleanup_errors=True)
+        return Path(self.enter_context(temporary))

@@ -1,2 +1,0 @@
-"""Searches for lasting faults that stall a healthy majority: `search` tries the `scenarios`, each
-with a phase of `model_check.runs.healing.lasting`."""

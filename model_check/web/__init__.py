@@ -1,1 +1,0 @@
-"""Everything for a browser: results as `pages`, and the interactive `explorer`."""

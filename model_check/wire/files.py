@@ -1,0 +1,125 @@
+"""Reads a wire from a file, and checks it.
+
+Each record is a JSON object whose field ``e`` names an event. Other lines, such as an application's
+log output, are skipped; but an object with neither ``e`` nor a logger's field makes the verdict
+``inconclusive`` and discards all findings, since it may be a mistyped record that would explain
+them. Invalid input gives the verdict ``malformed`` rather than an exception.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from pathlib import Path
+
+import msgspec
+from msgspec.structs import replace
+
+from model_check.inputs.records import FRAGMENT, Loose, RecordFormat, Skipped, records
+from model_check.inputs.sources import InputFile
+from model_check.wire.checks import Allowance
+from model_check.wire.corrections import FieldCorrections
+from model_check.wire.format import MalformedWire, WireRecord
+from model_check.wire.recording import WireRecording
+from model_check.wire.report import WireVerdict
+from model_check.wire.verdict import check_recording
+from raft_ref.support.errors import InputError, excerpt
+
+_SEE = "see spec/formats/wire_format.md"
+_FORMAT: RecordFormat[WireRecord] = RecordFormat(
+    msgspec.json.Decoder(WireRecord).decode,
+    lambda value: "e" in value,
+    re.compile(r'"e\\*"\s*:\s*\\*"(?:up|down|send|deliver|handled|return|apply|item|gap)\b'),
+    keys=frozenset({"e", "life", "call", "v"}),
+)
+"""How to decode a record, and how to recognise one in a JSON object or in a line of text."""
+
+
+def check_wire_file(path: Path, corrections: FieldCorrections | None = None) -> WireVerdict:
+    """Return the verdict on the run in a file; ``malformed`` if the file is not a valid recording.
+
+    Raises:
+        OSError: if it cannot be read.
+    """
+    return read_and_check_wire(path, corrections)[1]
+
+
+def read_and_check_wire(
+    path: Path, corrections: FieldCorrections | None = None, allowance: Allowance | None = None
+) -> tuple[WireRecording | None, WireVerdict]:
+    """Return the parsed recording in a file, or None if it is malformed, and the verdict on it.
+
+    Raises:
+        OSError: if it cannot be read.
+    """
+    source = InputFile(path)
+    skipped = Skipped()
+    notes: list[str] = []
+    # A file, unlike a pipe, can be read again to quote evidence, so its records need not be kept.
+    is_file = str(path) != "-" and path.is_file()
+    again = _records_in(InputFile(path), Skipped(), []) if is_file else None
+    try:
+        first = _records_in(source, skipped, notes)
+        wire = WireRecording(first, corrections or FieldCorrections(), again)
+        verdict = check_recording(wire, allowance)
+        if skipped.fragment:
+            raise source.error(*FRAGMENT, *skipped.fragment)
+        if not verdict.lines:
+            raise source.error("it has no line of a wire", _SEE)
+    except MalformedWire as error:
+        problem = source.error(error.cause, error.remedy, error.line)
+        return None, WireVerdict(
+            file=source.name, verdict="malformed", reasons=[str(problem)], misread=error.cause
+        )
+    except InputError as error:
+        return None, WireVerdict(file=source.name, verdict="malformed", reasons=[str(error)])
+    verdict = replace(
+        verdict, file=source.name, notes=[*verdict.notes, *notes, *_notes_on_skipped_lines(skipped)]
+    )
+    if skipped.strange is None:
+        return wire, verdict
+    # The strange object may be a record with a mistyped "e", and a missing record can make a server
+    # look wrong.
+    number, line = skipped.strange
+    reason = f'line {number} is an object without the field "e": {excerpt(line)}'
+    reasons = [reason, *verdict.reasons]
+    return wire, replace(verdict, verdict="inconclusive", findings=(), reasons=reasons)
+
+
+def records_of(path: Path) -> Iterator[WireRecord]:
+    """Yield the records in a file that is known to be a valid recording."""
+    return (record for _, record in _records_in(InputFile(path), Skipped(), []))
+
+
+def _records_in(
+    source: InputFile, skipped: Skipped, notes: list[str]
+) -> Iterator[tuple[int, WireRecord]]:
+    """Yield each record with a strictly rising line number, which identifies it in the checks.
+
+    A `Loose` record is a JSON object that the fast decoder did not take. It is validated here.
+    """
+    number = 0
+    for numbered in records(source, _FORMAT, skipped):
+        line, record = numbered
+        if line > number and type(record) is not Loose:
+            number = line
+            yield numbered  # type: ignore[misc]
+            continue
+        if line <= number and not notes:
+            notes.append(f"line {line} has several records; each counts as a line from there on")
+        number = max(line, number + 1)
+        if not isinstance(record, Loose):
+            yield number, record
+            continue
+        try:
+            yield number, msgspec.convert(record.value, WireRecord)
+        except (msgspec.ValidationError, UnicodeError) as error:
+            raise source.error(str(error), _SEE, line, record.line) from None
+
+
+def _notes_on_skipped_lines(skipped: Skipped) -> Iterator[str]:
+    if skipped.first:
+        number, line = skipped.first
+        yield f"{skipped.count:,} other lines are skipped; the first is {number}: {excerpt(line)}"
+    if skipped.cut:
+        yield f"the file ends in the middle of line {skipped.cut[0]}, which is left out"

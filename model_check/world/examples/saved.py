@@ -1,0 +1,164 @@
+"""The file that repeats a run of the world; see ``spec/formats/run_format.md``."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from datetime import datetime
+from pathlib import Path
+from typing import Annotated, Any, Literal, NamedTuple
+
+import msgspec
+from msgspec import UNSET, Meta, Struct, UnsetType
+
+from model_check.findings.stall import PROGRESS
+from model_check.inputs.documents import read_json, require_json
+from model_check.world.harness import FIRST_DATE, Harness
+from model_check.world.judges.notes import RunSchedule
+from model_check.world.judges.records import Checkpoint, checkpoints
+from model_check.world.judges.run import check_of
+from model_check.world.runs import HarnessRun
+from model_check.world.tally import SimilarViolations
+from raft_ref.support.errors import InputError
+
+REMEDY = (
+    "give a file that raft-ref conform has saved for this project; see spec/formats/run_format.md"
+)
+_MOST_CHECKPOINTS = 20
+_LONGEST = 365 * 24 * 3600 * 10**9
+
+
+class SavedFinding(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+    """The finding for which a run was saved."""
+
+    violates: str
+    key: str
+    summary: str
+    check: str = ""
+    """The check that has found it; empty for a failure or a stall, which need none."""
+
+
+class SavedRun(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+    """All that repeats a run, and tells whether it is still the same."""
+
+    format: Literal["raft-ref run 1"]
+    finding: SavedFinding
+    seed: Annotated[int, Meta(ge=0, le=(1 << 63) - 1)]
+    servers: Annotated[int, Meta(ge=0)] = 0
+    options: Mapping[str, str] = {}
+    unchecked: Sequence[str] = ()
+    date: Annotated[datetime, Meta(tz=True)] = FIRST_DATE
+    disk_model: Literal[1, 2, 3] = 1
+    base: str | UnsetType = UNSET
+    """For a rolling upgrade, the commit or the directory on which the servers start."""
+    end: Annotated[int, Meta(ge=0, le=_LONGEST)]
+    items: Sequence[dict[str, Any]]
+    checkpoints: Sequence[Checkpoint] = ()
+
+    @property
+    def schedule(self) -> RunSchedule:
+        """The faults and commands."""
+        return RunSchedule(self.end, tuple(self.items))
+
+    def harness_from(self, harness: Harness) -> Harness:
+        """Return ``harness`` with the settings under which the run was saved."""
+        return replace(
+            harness,
+            servers=self.servers,
+            takes_any_work=self.finding.violates == PROGRESS,
+            doubted=frozenset(self.unchecked),
+            date=self.date,
+            disk_model=self.disk_model,
+        )
+
+    def is_shown_by(self, run: HarnessRun) -> bool:
+        """Return whether ``run`` has the saved kind of finding."""
+        rule = self.finding.violates
+        key = self.finding.key
+        keys = {found.signature.key for found in run.findings if found.rule == rule}
+        # A stall may have got the name of a dependency's bug since it was saved.
+        return key in keys or (rule == PROGRESS and any(it.startswith(f"{key}/") for it in keys))
+
+    def same_until(self, run: HarnessRun) -> float | None:
+        """Return the last time up to which ``run`` is known to equal the saved run; None if it does
+        so up to the saved finding."""
+        records = run.world.records if run.world else ()
+        now = dict(checkpoints(records, (time for time, _ in self.checkpoints)))
+        same = 0.0
+        for time, checksum in sorted(self.checkpoints):
+            if now[time] != checksum:
+                return same
+            same = time
+        return None if self.checkpoints else same
+
+
+class Replay(NamedTuple):
+    """How a replay compares with its saved run."""
+
+    saved: SavedRun
+    same_until: float | None
+    """See `SavedRun.same_until`."""
+    is_shown: bool
+    """Whether the saved finding has shown again."""
+    output: Path
+    """The file with what the servers have printed."""
+
+
+def saved_text(group: SimilarViolations, harness: Harness) -> str:
+    """Return the file for the example of ``group``, with a line for each item."""
+    run = group.run
+    finding = group.finding
+    assert run.world is not None
+    assert run.world.schedule is not None
+    times = sorted({event.time for event in run.world.events if event.time < finding.time})
+    times = times[:: len(times) // _MOST_CHECKPOINTS + 1]
+    times += (moment.time for moment in finding.moments if moment.time < finding.time)
+    saved = SavedRun(
+        format="raft-ref run 1",
+        finding=SavedFinding(
+            violates=finding.rule,
+            key=finding.signature.key,
+            summary=finding.summary,
+            check=check_of(finding),
+        ),
+        seed=run.seed,
+        servers=harness.servers,
+        options=run.options,
+        unchecked=sorted(harness.doubted),
+        date=harness.date,
+        disk_model=harness.disk_model,
+        base=harness.base_revision if harness.upgrades(run.seed) else UNSET,
+        end=run.world.schedule.end,
+        items=run.world.schedule.items,
+        checkpoints=checkpoints(run.world.records, [*times, finding.time]),
+    )
+    lines = []
+    for name, value in msgspec.to_builtins(saved).items():
+        text = msgspec.json.encode(value).decode()
+        if name == "items" and value:
+            text = ",".join(f"\n  {msgspec.json.encode(item).decode()}" for item in value)
+            text = f"[{text}\n ]"
+        lines.append(f' "{name}": {text}')
+    return "{\n" + ",\n".join(lines) + "\n}\n"
+
+
+def read_saved(path: Path) -> SavedRun:
+    """Read a saved run.
+
+    Raises:
+        InputError: if the file is none.
+        OSError: if it cannot be read.
+    """
+    data = read_json(path)
+    try:
+        saved = msgspec.json.decode(data, type=SavedRun)
+    except msgspec.DecodeError as error:
+        if data.lstrip().startswith(b"{"):
+            require_json(data, path)
+        raise InputError(f"this is no saved run ({error})", REMEDY, file=str(path)) from None
+    if not 1970 < saved.date.year < 2200:  # Go counts nanoseconds in 64 bits
+        raise InputError("its date is not between 1971 and 2199", REMEDY, file=str(path))
+    for number, item in enumerate(saved.items, start=1):
+        if not (isinstance(item.get("at"), int) and isinstance(item.get("kind"), str)):
+            raise InputError(f'item {number} lacks "at" or "kind"', REMEDY, file=str(path))
+    return saved

@@ -1,0 +1,20 @@
+"""Checks the runs of a user's Go Raft, which the kit for goroutines runs unchanged.
+
+The kit's harness is called the *world*. It starts each *life* of a server as a process, and notes
+what the servers report. It judges nothing but their recovery, so three *judges* here read its
+records: one for the clients' answers, one for the servers' states and applied entries, and one for
+the messages. A judge *applies* to a run that has its records.
+
+The world also notes the run's *schedule*: the faults and commands, or *items*, that it has
+injected. The seed and the schedule repeat the run, and any part of a schedule is a legal run. See
+``spec/formats/run_format.md``.
+
+- `notes`: the types of the world's notes.
+- `run`: the entry point, which applies `clients` with `effects`, `states` with `restarts` and
+  `applied`, and `messages` to a run.
+- `failures`: panics, endless loops and stalls, with their stacks.
+- `remarks`: what the states add to a finding.
+- `records`: compares two runs that should be the same.
+- `story`: the events of a run that a reader needs.
+- `scope`: what all runs together have checked, and what they have left out.
+"""

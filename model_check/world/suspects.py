@@ -1,0 +1,89 @@
+"""Says which steps of a Raft with goroutines, and which effects in them, may have caused a finding.
+
+A *step* is a server's work until it is idle again. The violated rule has a topic, and the run's
+story may point to another: a log that a restart has changed, a snapshot, or an election.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence, Set
+from math import inf, nextafter
+
+from model_check.findings.stall import PROGRESS
+from model_check.locating.ranking import WeightedRun
+from model_check.locating.slicing import ProbedStep, Slice, Span, windows
+from model_check.locating.topics import INSTALLS, SYNCS, TAKES, topic_of
+from model_check.world.judges.effects import LOST_WRITE
+from model_check.world.judges.story import StoryEvent
+from model_check.world.sources import RunFinding
+
+_WORDS_OF_CONDITION = {
+    **dict.fromkeys(("clock jump", "clock drift"), "lease|clock|time"),
+    "dead connection": "conn|dial|call|rpc",
+    "large command": "batch|size|limit|chunk",
+    "membership change": "member|conf|peer|voter",
+    "bad record": "load|recover|replay|decode",
+    "restart": "restor|resum|recover|replay",
+}
+"""The words in the names of the functions that deal with a fault which the finding needs."""
+_OF_STATE_MACHINE = "StateMachine", "ClientAnswers", "LinearizableReads"
+SHORTENED = "shortened"
+"""Among the needs, it says that the run is so short that it probably needs its snapshots, too."""
+DECAY = 1.0, 0.4, 0.15, 0.05
+"""The factors for a server's last steps before an event. A sync or a pause splits a handler."""
+ANY_STEP = 0.002
+"""The weight of all other steps before the violation."""
+STALLED_STEPS = 200
+"""The number of last steps of a stall that show what the servers do instead of progress."""
+STARTING_STEPS = 2
+"""The number of steps in which a server loads its state."""
+LEAST_SHARE = 0.02
+"""A function with less than this share of the highest score has only run at some time."""
+
+
+def weighted_run(
+    finding: RunFinding, needs: Set[str], steps: Sequence[ProbedStep], events: Sequence[StoryEvent]
+) -> WeightedRun:
+    """Return the ``steps`` of a run with these ``events``, weighted for ``finding``."""
+    topic = topic_of(finding.rule, finding.signature.key)
+    words = [topic.words, *(it for need, it in _WORDS_OF_CONDITION.items() if need in needs)]
+    *earlier, last = (Span(it.server or it.subject, it.time) for it in finding.moments)
+    events = [it for it in events if it.time <= finding.time]
+    previous = (earlier or [last])[-1]
+    effects = topic.effects
+    own_events = [it for it in events if last.server in (None, it.server)]
+    # After a change of leaders, these findings mostly show that two logs differ.
+    elections = [it.time for it in events if it.kind == "election"]
+    if finding.signature.key == "skipped" and len(elections) > 1:
+        effects = [*topic_of("StateMachineSafety").effects, *effects]
+    elif finding.signature.key == LOST_WRITE and max(elections, default=0) > previous.until:
+        effects = [*topic_of("LeaderCompleteness").effects, *effects]
+    if changes := [it.time for it in finding.moments if it.what == "changed-log"]:
+        effects = topic_of("RESTART-LOG").effects
+        events = [it for it in events if it.time <= changes[0]]
+    elif finding.rule.startswith(_OF_STATE_MACHINE) and SHORTENED in needs:
+        if any(it.what == "restore" for it in own_events):
+            effects = [INSTALLS, TAKES[0], *effects]
+        elif any((it.what, it.key) == ("call", "snapshot") for it in own_events):
+            effects = [*TAKES, *effects]
+    restarts = (it.time for it in events if (it.what, it.server) == ("restart", last.server))
+    restart = max(restarts, default=inf)
+    since = min((it.until for it in earlier if it.server == last.server), default=inf)
+    weights = [ANY_STEP * (step.t <= finding.time) for step in steps]
+    heavy = [
+        pair for it in (*earlier, last) for pair in zip(it.numbers_in(steps), DECAY, strict=False)
+    ]
+    if finding.rule == PROGRESS:
+        heavy = [(number, 1) for number in range(len(steps))[-STALLED_STEPS:]]
+        words += ["elect|campaign"] * any(it.what == "candidate" for it in finding.moments)
+        # A server that lags since its restart may have forgotten entries that it had acknowledged.
+        effects = [SYNCS] * (finding.signature.key == "behind" and restart < inf)
+    elif changes or finding.rule.startswith(("RESTART-", "StateMachine")):
+        life = Span(last.server, after=nextafter(restart, 0)).numbers_in(steps)
+        heavy += ((number, 1) for number in life[-STARTING_STEPS:])
+    for number, weight in heavy:
+        weights[number] = max(weights[number], weight)
+    spectra = [step.blocks for step in steps]
+    description = f"{finding.rule} {finding.summary}"
+    run = Slice(effects, steps, windows(last, previous, since, restart))
+    return WeightedRun(spectra, weights, description, words, LEAST_SHARE, run)
