@@ -1,4 +1,8 @@
-"""Text for values in diagnoses. Different values have different texts."""
+"""Puts Raft's values into words, for the messages about a broken rule or property.
+
+For example, an entry becomes "'v1' of term 2", and server 1 becomes "S1". A message often sets an
+expected value beside an observed one, so different values must have different texts.
+"""
 
 from __future__ import annotations
 

@@ -1,7 +1,10 @@
-"""Renaming of the servers and commands in values of the core, since both are interchangeable.
+"""Renames the servers and the clients' commands in a state, message or other value of `raft_ref`.
 
-The declaration of a value says which of its fields hold servers or commands (`raft_ref.schema`).
-This also covers subclasses.
+Raft treats all servers alike, and never looks into a command. So two states that differ only by
+swapping S1 and S2 behave alike, and the model checker stores only one of them (symmetry reduction).
+
+`rename` needs no code for each type: a value's declaration gives the *shape* of each field, which
+says where it holds servers or commands (`raft_ref.schema`). This also covers subclasses.
 """
 
 from __future__ import annotations

@@ -1,4 +1,9 @@
-"""The age of a cluster: the high term and log index at which a run may begin, to find overflows."""
+"""Lets a checked run begin in an *old* cluster, whose term and log index are already high.
+
+A short run of a new cluster reaches only small numbers. So it misses a Raft that keeps a term or an
+index in too small an integer. `aged` gives a server of raft-ref's own Raft such a start, and
+`age_of` recognises one in the initial states of any implementation.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""The bounds on how often each kind of event may happen in a run, such as `Bounds.max_restarts`."""
+"""Limits how often each kind of event may happen in one run of an exhaustive search of Raft.
+
+For example, ``--max-restarts 1`` sets `Bounds.max_restarts`, and the search then offers no second
+restart. `count_limits` turns each such field of a `Bounds` into a `Limit`, which the model checker
+counts along every run. A field that is None sets no limit.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Custom events: calls, faults and completions that only one library has, and its adapter declares.
+"""*Custom events*: calls and faults that only one Raft library has, such as a clean shutdown.
+
+The checker drives a library through an *adapter*, a program that feeds its servers one event at a
+time. Beyond the standard timeouts, requests and restarts, an adapter may declare events of its own,
+which searches then try too.
 
 A custom event may be *like* a standard event, whose rules then apply to its step. It is also an
 instance of that event's class, so code that asks for a `Restart` sees a clean shutdown, too. Only

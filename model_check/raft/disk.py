@@ -1,4 +1,7 @@
-"""Servers with asynchronous disks, in the closed system (`raft-ref check --disk async`).
+"""Gives the servers of a model-checked Raft asynchronous disks (``check --disk async``).
+
+A write then completes in a later step, and a crash may lose it. `DiskNode` wraps the model's
+servers for that, and `DiskMonitor` tells the properties which losses are legal.
 
 `raft_ref.disk` says what such a disk does. Here it becomes a part of the model:
 

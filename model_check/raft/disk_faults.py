@@ -1,4 +1,8 @@
-"""The faults of a disk, and the reserved custom events that cause them.
+"""Names the disk faults that a check can inject into a Raft implementation, such as a failed sync.
+
+The checker drives an implementation through an *adapter*, which may declare *custom events* beyond
+timeouts, requests and restarts. The names in `DISK_EVENTS` are reserved for these faults, so that
+they mean the same for every adapter. An event's number says which call fails, and how.
 
 An adapter has a fault if it declares one of its events, or lists the fault's name in ``reports``.
 See ``spec/formats/adapter_disk_faults.md``.

@@ -1,4 +1,8 @@
-"""Servers with a monitor beside each, which checks every step against the rules of `spec.rules`.
+"""Makes the model checker test Raft's rules (`spec.rules`) on every step, as in ``check --rules``.
+
+A rule may depend on the past: a new leader must have received a quorum of votes. So `MonitoredNode`
+puts a *monitor* beside each server, which keeps its own record of the messages that have arrived,
+the *evidence*.
 
 The monitor's evidence is part of a server's state. So an engine visits every step with all
 evidence that may have arrived before it, and a rule becomes a property of single steps, evaluated

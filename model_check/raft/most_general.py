@@ -1,4 +1,9 @@
-"""Clusters of most general servers (`spec.most_general.server`), as closed systems to explore.
+"""Builds a cluster of *most general servers*, to model-check Raft's rules themselves.
+
+Such a server does anything that the rules allow (`spec.most_general.server`). If a search of the
+cluster violates no safety property, the rules suffice within its bounds. If it finds a violation
+once a rule is left out, that rule is needed. *Evidence* is the record of the messages that a server
+has received, which the rules read.
 
 The monitor's evidence is part of a server's state, as in `model_check.raft.monitored`. More
 evidence never forbids anything, so a server with more evidence simulates one with less. Engines

@@ -1,4 +1,7 @@
-"""The name of the code that a run's servers execute.
+"""Names the Raft code that a run's servers execute, so that the run can be repeated.
+
+A *core* is a Raft as a pure step function: raft-ref's own, the *reference core*, or a user's. A
+*mutant* is the reference core with some functions replaced, usually to plant a bug.
 
 Reports, schedules, tests and the explorer's addresses all carry it, as the values of ``--core`` and
 ``--mutant``, so that each repeats its run on the same code. Nothing here imports that code;

@@ -1,4 +1,7 @@
-"""Code of the user's in place of the core, or in place of one of its functions.
+"""Loads a user's code in place of raft-ref's own Raft, the *core*, or of one of its functions.
+
+This implements the options ``--core`` and ``--mutant``, by which a user model-checks a changed
+Raft.
 
 To see what a rule is for, leave it out. ``raft-ref rules`` names the function of the core that
 obeys it. Write a function of that name in a file, here ``mine.py``::

@@ -1,4 +1,8 @@
-"""The setup of a check: the core, its bounds, the network, and the properties.
+"""`Setup`: everything that defines one exhaustive search of a Raft cluster by ``raft-ref check``.
+
+It names the *core*, the step function that the servers run, with the bounds, the network and the
+properties. From these it builds the system that the model checker explores. Reports store it, so
+that a search can be repeated.
 
 A new bound is a field of ``Bounds`` in `model_check.raft.bounds`; its option follows. A new engine
 needs a row in `model_check.kernel.means`. To add a network:

@@ -1,5 +1,4 @@
-"""Detects messages that arrive in a *trace*, a real Raft cluster's log of its steps, but were never
-sent.
+"""Detects messages that arrive in a *trace*, a real Raft's log of its steps, but were never sent.
 
 A network may lose, repeat and reorder messages, but cannot invent one. So `monitor` matches each
 arrival with an earlier sending.

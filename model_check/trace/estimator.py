@@ -1,5 +1,4 @@
-"""Tracks the states in which a Raft server may be while its *trace*, its log of its steps, is
-checked.
+"""Tracks the possible states of a Raft server while its *trace*, its log of its steps, is checked.
 
 A line may omit fields, so the checker keeps a set of possible states, the *beliefs*. A step is
 legal if Raft's rules allow it from some belief to some state that agrees with the line. A belief

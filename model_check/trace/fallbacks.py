@@ -1,5 +1,4 @@
-"""Checks a *trace*, a real Raft's log of its steps, and tolerates known safe deviations from the
-paper.
+"""Checks a *trace*, a real Raft's log of its steps, and tolerates known safe deviations.
 
 Many correct implementations break a rule of Figure 2 in a harmless way, and their users should not
 have to list those ways. A *profile* is the set of deviations that a check allows.

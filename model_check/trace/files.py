@@ -1,5 +1,4 @@
-"""Reads the files given to ``raft-ref trace``, in which the servers of a Raft have logged their
-steps.
+"""Reads the files given to ``raft-ref trace``, in which a Raft's servers have logged their steps.
 
 The result is one `Trace`, with an account of which files and lines were used or skipped.
 

@@ -1,5 +1,4 @@
-"""Detects the steps in a *trace*, a real Raft's log of its steps, that show too little to be
-checked.
+"""Detects the steps in a *trace*, a real Raft's log of its steps, that show too little to check.
 
 For example, a request arrives, and no line tells which entries it carries. `monitor` then calls the
 step inconclusive, since it can neither pass it nor report it.

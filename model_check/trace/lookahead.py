@@ -1,5 +1,4 @@
-"""Looks ahead in a *trace*, a real Raft's log of its steps, for values that a step's own lines
-omit.
+"""Looks ahead in a *trace*, a real Raft's log of its steps, for values that a step's lines omit.
 
 The checker must try every possible value of an omitted field. Later lines, and those of other
 servers, often leave only a few.

@@ -1,5 +1,4 @@
-"""Notes whether a *trace*, a real Raft's log of its steps, shows enough for a pass to mean
-something.
+"""Notes whether a *trace*, a real Raft's log of its steps, shows enough to deserve a pass.
 
 A trace without a change of leader cannot violate Leader Completeness, however wrong the code is. So
 the checker collects *milestones*: events such as an election, a commit, and an election after a

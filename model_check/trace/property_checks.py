@@ -1,5 +1,4 @@
-"""Checks that a step in a *trace*, a real Raft cluster's log of its steps, agrees with earlier
-steps.
+"""Checks that a step in a *trace*, a real Raft's log of its steps, agrees with earlier steps.
 
 The *rules* say whether one step of one server is legal, and `monitor` applies them. This module
 adds the *properties*, such as Election Safety, which relate steps and servers. A *deviation* is a

@@ -1,5 +1,4 @@
-"""Follows one Raft server through its *trace*, its log of its steps, and decides whether a broken
-rule proves a bug.
+"""Follows one Raft server through its *trace*, its log of its steps, and decides what proves a bug.
 
 A line may omit fields, so the server has a set of possible states, its *beliefs*. Whole lines may
 be missing too. A broken rule that a missing line could explain is only a *potential violation*.

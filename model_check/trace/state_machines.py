@@ -1,5 +1,4 @@
-"""Checks that a Raft server applies entries and loads snapshots in order, and answers no read
-early.
+"""Checks that a Raft server applies entries and snapshots in order, and answers no read early.
 
 The input is a *trace*, the server's own log of its steps. `monitor` passes each step to the
 server's `TracedStateMachine`.

@@ -1,5 +1,4 @@
-"""Checks, on a recording of a Raft cluster's messages, that nothing is committed or applied too
-early.
+"""Checks on a recording of Raft messages that nothing is committed or applied too early.
 
 In a *one-way* protocol such as etcd's, an acknowledgement is a message of its own that names an
 index, so it is checked too. A *line* is a line number in the recording.

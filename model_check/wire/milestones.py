@@ -1,5 +1,4 @@
-"""Finds out whether a recording of a Raft cluster's messages shows enough for a pass to mean
-something.
+"""Finds out whether a recording of a Raft cluster's messages shows enough to deserve a pass.
 
 A run without a change of leader cannot violate Leader Completeness, however wrong the code is. So
 after the checks, this module lists the *milestones* that occurred: events such as an election, a

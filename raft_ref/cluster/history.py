@@ -1,4 +1,9 @@
-"""The operations of clients, simulated or live, as they are recorded to be checked afterwards."""
+"""The record of a client's command and its reply, in a test of the replicated key-value store.
+
+Simulated and live test clients both keep such a *history*, with the times at which each operation
+began and ended. After the run, `model_check.cluster` checks that it is linearizable. For that it
+must know whether a command was applied, was certainly not, or may have been: its `Certainty`.
+"""
 
 from __future__ import annotations
 

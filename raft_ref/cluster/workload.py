@@ -1,4 +1,9 @@
-"""The commands that test clients send, to simulated and to live clusters."""
+"""Generates the commands with which test clients exercise the replicated key-value store.
+
+The simulation and the fault tests of live servers share them. They are chosen so that a bug shows
+in the replies. `Workload` never writes a value twice, so each read names the write that it saw.
+`counting` gives a command whose n-th reply must be n, which exposes a lost or a repeated write.
+"""
 
 from __future__ import annotations
 

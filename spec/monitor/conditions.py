@@ -1,4 +1,9 @@
-"""The language in which a deviation states a weaker rule: comparisons of quantities of a step.
+"""Parses and evaluates the conditions under which a Raft library may deviate from one of the rules.
+
+A library's *profile* is a TOML file that lists its safe *deviations*. Each states a weaker rule as
+comparisons of *quantities*, named values of one step (`quantities`). *Evidence* is the monitor's
+record of the messages that have reached a server, and the *most general server* does everything
+that the rules and deviations allow.
 
 It is small on purpose. A deviation is judged by exploring the most general server, which leaves out
 steps that others make redundant (`spec.most_general.server`). That is sound only for conditions

@@ -1,4 +1,7 @@
-"""Fallbacks: the built-in deviations that a check enables automatically, when a run needs them.
+"""Chooses the known safe departures from Raft's rules that a check of an implementation must allow.
+
+Such a departure is a *deviation*, and a *profile* is a set of them. A *fallback* is a built-in
+deviation that a check enables automatically. It *clears* a run if that run then obeys the rule.
 
 A check begins with the rules of the paper, or with the user's profile. If a run breaks a rule in a
 way that a built-in deviation tolerates, the check adds that deviation and begins again. None is

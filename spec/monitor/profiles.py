@@ -1,4 +1,8 @@
-"""Deliberate deviations from the rules, read from files; see ``spec/formats/deviations.md``.
+"""Reads the TOML files that list a Raft library's safe departures from the paper's rules.
+
+A check with such a *profile* tolerates those steps. A profile is trusted only once it is
+*explored*: a search of servers that do all that it allows has found no violation. See
+``spec/formats/deviations.md``.
 
 A profile is a small set of *deviations*. Each names a rule, the weaker rule that is kept instead,
 and why Raft stays safe. Properties of the cluster know no profiles: two leaders in one term violate

@@ -1,4 +1,7 @@
-"""Steps in which a leader acts under more than one configuration (§6).
+"""Splits a Raft leader's step in two if its members or its role change in the middle of it (§6).
+
+The rules are about single steps, but an implementation may do several things on one event. So
+`checker` calls `split_at_reconfiguration` first, and checks each part.
 
 One acknowledgement may commit a joint configuration, after which the leader appends the new one,
 commits that, and steps down. Each of these is judged by the members in force at its moment. A

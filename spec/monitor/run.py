@@ -1,4 +1,8 @@
-"""Checking all servers of a run against the rules.
+"""Checks each step of a Raft cluster's run against the rules of `spec.rules`.
+
+A rule may depend on earlier messages, such as the votes that a new leader has received. So a
+`RunMonitor` keeps a record of these, the *evidence*, for each server. Pass it the steps in order;
+`observe` returns the rules that each breaks:
 
 >>> from raft_ref import Config, ElectionTimeout, NodeState, step
 >>> config = Config(id=1, servers=frozenset({1, 2, 3}))

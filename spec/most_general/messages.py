@@ -1,4 +1,9 @@
-"""All messages that the rules allow a server to send in some state.
+"""Generates every message that Raft's rules allow a server to send in a given state.
+
+This is a part of the *most general server* (`server`), which does anything that the rules allow, so
+that a search of it shows whether they suffice. Its ``guards`` are the rules in force, and its
+``scope`` bounds terms and logs. A message *subsumes* another if it allows the receiver at least as
+much; only the stronger one is sent.
 
 Where a rule determines a field of a message, only the values that it allows are tried; without that
 rule, all values. The rules are checked all the same.

@@ -1,4 +1,8 @@
-"""The events and outputs of the most general server that concern reads and leases.
+"""The steps by which the *most general server* (`server`) serves reads and holds leases.
+
+That server does anything that Raft's rules allow, so that a search of it shows whether they
+suffice. This module proposes its events and outputs for reads, and the rules then filter them. A
+*round* is a numbered heartbeat, whose answers confirm a read (dissertation §6.4).
 
 Other messages are sent as early as possible, since that only allows more. A round is different: it
 confirms only reads that began before it. And TimeoutNow ends a lease. So each of these, and each

@@ -1,4 +1,7 @@
-"""A scope: the servers, terms and logs within which the most general server is explored.
+"""The bounds on servers, terms and logs for a search that tests whether Raft's rules suffice.
+
+The search explores the *most general server* (`server`), which tries every value of every field and
+keeps what the rules allow. A `Scope` lists those values.
 
 `candidates` and `participants` direct a search. Five servers and four terms are too many to try
 everything, but a quorum that misses another quorum needs only few servers in each term.

@@ -1,5 +1,5 @@
-"""The most general server: in each step it may do everything that the rules allow, and nothing
-else.
+"""The *most general server*: in each step it may do everything that Raft's rules (`spec.rules`)
+allow, and nothing else.
 
 It simulates every server that obeys the rules. So whatever holds of its clusters holds of every
 cluster that obeys the rules, and exploring it without a rule shows whether that rule is needed.

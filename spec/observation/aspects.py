@@ -1,4 +1,7 @@
-"""The aspects of a step: a summary that says which rules it can concern.
+"""Summarises a Raft server's step in a few words, its *aspects*, so that most rules can be skipped.
+
+Each rule declares the aspects that it ``concerns``, and `spec.monitor.checker` runs it only on
+steps that have one of them.
 
 Most steps change little and send one kind of message, so that few rules can be broken by them. An
 aspect is one of these words:

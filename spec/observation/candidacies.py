@@ -1,7 +1,9 @@
-"""Evidence of the candidacies that a crash may bring back.
+"""Remembers a Raft server's earlier candidacies, in case a crash returns it to one.
 
 With an asynchronous disk, a crash may undo a later term, or a leadership. A Raft that stores its
-role then restarts as the candidate that it was before.
+role then restarts as the candidate that it was before. To decide whether that is safe, the monitor
+of the rules needs the last entry with which the server has *stood*, that is, asked for votes. These
+functions keep that in the *evidence*, the monitor's own record of a server's past.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""The evidence: a monitor's record of one server.
+"""The *evidence*: what the monitor of Raft's rules remembers of one server's past.
 
 Rules (`spec.rules`) are about one step of one server. For most of them, the states before and after
 it are enough. But whether a server *may* become leader depends on the votes that have arrived, and

@@ -1,4 +1,7 @@
-"""Lets a follower keep an AppendEntries that it has not taken, and take it with a later request.
+"""Keeps the monitor of Raft's rules from reporting a follower that buffers AppendEntries.
+
+A follower may hold a request that it has not taken, such as one that has overtaken its predecessor,
+and take it together with a later request.
 
 That is legal, since the network could deliver the held request again (§5.1). The rules check such a
 step as the arrival of one merged request, which the leader could have sent: its log only grows

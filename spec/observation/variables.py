@@ -1,4 +1,8 @@
-"""The kinds of variables of which `spec.observation.evidence.Evidence` consists.
+"""The kinds of fields in the *evidence*, the rule monitor's record of a Raft server's past.
+
+For example, the votes that a server has received are a set of senders that starts anew in each
+term. `spec.observation.evidence.Evidence` declares each field with a `Variable` of one of three
+kinds:
 
 - A `MessageVariable` is changed by messages of one kind. It is about one term, and starts anew in
   the next: what a message of another term confirmed, it confirmed to another leader (§5.1).

@@ -1,4 +1,8 @@
-"""Why an index and a term can stand for one request of a client, as obligations.
+"""Proves that a log index and a term identify one request of a client.
+
+The proof of the *core*, raft-ref's own Raft, looks at one server at a time, and assumes this of the
+cluster. Here it is derived from the invariants of Raft's safety, as *obligations*: formulas that
+``raft-ref prove`` gives to an SMT solver.
 
 An entry is *created* when the leader of its term appends it. The obligations say:
 

@@ -1,4 +1,8 @@
-"""Every step is equivalent to a sequence of actions.
+"""The part of the proof of Raft's safety that reduces any step of a server to atomic *actions*.
+
+A real step may change the term, the vote and the log at once. The invariants are proved only for
+actions that change one thing each. So every step must be shown to equal a sequence of them, and
+this module builds the formulas for that claim.
 
 An arbitrary step (`ANY_STEP`) is cut into *substeps*, each the candidate for one action: the term
 changes, then the vote, the role, the log; then the server becomes leader, commits, and produces an

@@ -1,4 +1,7 @@
-"""The entries that a server has discarded, as a ghost variable (§7).
+"""Defines, for the proof of Raft's safety, the entries that a snapshot has replaced (§7).
+
+They are a *ghost variable*: no server has them. A log's *base* is the last of them, and a *guard*
+is one of Raft's rules as a formula.
 
 The proof keeps them in the log, before its base, so that invariants can speak of whole logs. No
 guard depends on them, so the proof may give them any value. They stay what they were, unless a

@@ -1,4 +1,7 @@
-"""Finite domains for all sorts, in which satisfiability is decidable.
+"""Shrinks a failed step of the proof of Raft's safety to a tiny cluster, to find a counterexample.
+
+The proof's *sorts*, its types such as servers, terms and messages, are unbounded. `FiniteDomains`
+gives each a few values, and writes the SMT-LIB script that asks for a model among them.
 
 With unbounded domains, a solver that finds no proof gives no reason. Over finite domains, it finds
 a model, in which one can see why.

@@ -1,4 +1,8 @@
-"""The induction of which the basic and the extended proof are instances, and its obligations.
+"""Generates the *obligations* of the proof of Raft's safety: formulas for an SMT solver to prove.
+
+The proof is an induction over *actions*, the atomic changes of a server. `Induction` takes the
+actions, invariants and properties, either of the basic proof or of the extended one, with disks and
+membership changes. It yields these kinds of obligation:
 
 - *decomposition*: every step is equivalent to a sequence of actions.
 - *initiation*: an invariant holds in the initial state.

@@ -1,4 +1,8 @@
-"""The meaning of the guards' symbols in an `ObservedStep`: it ties the formulas to the rules.
+"""Translates a concrete step of a Raft server into values for the symbols of the proof's formulas.
+
+Each rule exists twice: in Python, on an `ObservedStep`, and as a formula on a `SymbolicStep`, its
+*guard*, which the proof of safety assumes. With these values, tests evaluate a guard on a concrete
+step, and so check that the two forms agree.
 
 A `SymbolicStep` represents a step as an `ObservedStep` does, except for this:
 

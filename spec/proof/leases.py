@@ -1,4 +1,9 @@
-"""Reads by lease are linearizable, under one assumption about timers (dissertation §6.4.1).
+"""Proves that a Raft leader's reads under a lease are linearizable, given one assumption about
+timers (dissertation §6.4.1).
+
+`lease_obligations` returns the formulas that ``raft-ref prove`` gives to an SMT solver. A *round*
+is a numbered heartbeat, whose answers give the lease. A *guard* is a condition on each step of a
+server, and the *core* is raft-ref's own Raft.
 
 The assumption: a server's election timer does not fire while the lease of a round that it has
 answered still runs at the leader (`_timer_may_fire`). All servers must obey `lease_guards`.

@@ -1,4 +1,7 @@
-"""Lemmas whose proofs are written out in steps, and may go by induction.
+"""Lets a part of the proof of Raft's safety be written out in steps, for an SMT solver to follow.
+
+A function with the decorator `lemma` returns a `LemmaProof`: what is given, the named steps, and
+the conclusion. An *obligation* is one formula that a solver must prove.
 
 Solvers do not find an argument that needs a dozen instances of quantified hypotheses, nor any
 induction. So a lemma names the steps of its proof. Each step is an obligation, and is then a

@@ -1,4 +1,9 @@
-"""Why a server of the core knows that all configurations in its log but the last are committed.
+"""Proves that a server of raft-ref's own Raft, the *core*, knows all configurations in its log but
+the last to be committed.
+
+This matters if a configuration takes effect *on apply*, and not when it is appended.
+`on_apply_obligations` returns the formulas that ``raft-ref prove`` gives to an SMT solver. A
+*guard* is a condition that each step of a server is assumed to meet.
 
 MEMBERS-KNOWN-COMMITTED demands that of a candidate. The core does not test it before an election:
 a request that brings a configuration also commits the configurations before it. The rules allow a

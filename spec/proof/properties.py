@@ -1,4 +1,8 @@
-"""The properties of `spec.properties` as formulas: on a single state, or on an action.
+"""Raft's safety properties (`spec.properties`) as formulas: the goals of the proof.
+
+Each is about one symbolic state of the cluster, or about an *action*, one atomic change of a
+server. Solvers derive them from the invariants. A *ghost variable* records history that no server
+keeps.
 
 They refer to the past by ghost variables: "the leader of term T" is any server that has been leader
 in term T. Except in the properties of snapshots, a log is a whole one, with its discarded entries.

@@ -1,4 +1,9 @@
-"""The facts about a received message that the proof of the core assumes, as obligations.
+"""Proves the facts about an arriving message on which the proof of raft-ref's own Raft relies.
+
+There are two proofs. This package shows that servers which obey the rules are safe.
+`model_check.proof` shows that the code of one server, the *core*, obeys the rules, provided that
+its messages are ones that a correct cluster can send. The *obligations* here, formulas for an SMT
+solver, justify that assumption.
 
 A server cannot check them: they hold because of what all other servers have done. They follow from
 the invariants in the state before the step. So the two proofs form one induction over steps: the

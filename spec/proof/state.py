@@ -1,4 +1,7 @@
-"""The state of the cluster: all servers, the network, and ghost variables.
+"""The state of a Raft cluster in first-order logic, as the proof of safety models it.
+
+`ClusterState` has all servers, the network, and ghost variables. The invariants are formulas over
+it, and each *action*, one atomic change of a server, maps it to the next state.
 
 Ghost (or history) variables record what the paper says about the past, such as "the leader of term
 T". No server has them, and no rule refers to them.

@@ -1,6 +1,11 @@
-"""Auxiliary properties, which Raft needs for those of Figure 3, or which Figure 3 leaves out.
+"""Safety properties that Raft needs for those of Figure 3, or that Figure 3 leaves out.
 
-A bug often violates one of them earlier in a run than it violates a property of Figure 3.
+An example is that a server votes only once in a term. A bug often violates one of these earlier in
+a run than a property of Figure 3, which gives a shorter counterexample.
+
+Each class's docstring states its property. A check shows it the steps of a cluster, and reports the
+sentence that it returns for a violation. One that depends on the past takes a *fact* from each
+step, and adds it to its *memory*; see `spec.property_forms`.
 """
 
 from __future__ import annotations

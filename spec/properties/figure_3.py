@@ -2,6 +2,10 @@
 
 These are the definitions. For three of them, checks run the equivalent forms in `figure_3_fast`,
 which `spec.properties` exports.
+
+A check shows each property the steps of a cluster, and reports the sentence that it returns for a
+violation. A property about the past takes a *fact* from each step, such as "S1 leads term 2", and
+adds it to its *memory*. `spec.property_forms` defines these interfaces.
 """
 
 from __future__ import annotations

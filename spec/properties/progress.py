@@ -1,11 +1,12 @@
-"""Progress properties: what Figure 2 requires a server to *do* in a step.
+"""Properties that demand a reaction: what Figure 2 requires a Raft server to *do* in a step.
 
 The rules of `spec.rules` only forbid, since silence is always safe. A server that omits one of the
-reactions here loses an election or a round trip, and recovers. So no fair cycle shows the omission,
-but a single step does.
+reactions here loses an election or a round trip, and recovers. So a search for runs that never make
+progress misses the omission, but a single step shows it. Each class's ``violation`` gets one step,
+and returns what is wrong with it, or None.
 
-They read timers and ``nextIndex``, which only a core shows. They are not among `PROPERTIES`, and no
-other implementation is judged by them.
+They read timers and ``nextIndex``, which only raft-ref's own Raft and changed copies of it show. So
+they are not among `PROPERTIES`, and no other implementation is checked against them.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""The property of reads that bypass the log (§8; dissertation §6.4).
+"""The property that reads which bypass Raft's log are linearizable (§8; dissertation §6.4).
+
+A read is answered with the log index whose state it returns. A check takes a *fact* from each step,
+here its reads and commits, and adds it to the property's *memory*
+(`spec.property_forms.HistoryProperty`).
 
 A write takes effect when its entry is first committed. A read is then linearizable if its index was
 the highest committed one at some moment between its request and its answer. So no history of

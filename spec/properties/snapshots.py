@@ -1,4 +1,8 @@
-"""The property of snapshots (§7).
+"""The safety property that a Raft snapshot covers only committed entries (§7).
+
+It depends on the whole run. So a check takes a *fact* from each step, here the new commits and
+snapshots, and adds it to the property's *memory* (`spec.property_forms.HistoryProperty`). A log's
+*base* is the last entry that its snapshot covers.
 
 The properties of Figure 3 see of a snapshot only the index and term of its last entry. This
 property and `spec.properties.term_order` justify that: the entry is committed, so by Log Matching

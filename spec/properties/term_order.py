@@ -1,4 +1,8 @@
-"""The property that every log is ordered by term."""
+"""The safety property that the terms in a Raft log never decrease, as in 1 1 2 and not in 1 2 1.
+
+Checks call ``violation`` after each step of a server, and report the sentence that it returns. An
+election compares logs by their last entries alone (§5.4.1), which is sound only for ordered logs.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""The rule on redirecting clients (§8)."""
+"""The rule on redirecting clients (§8): a server may name only a leader that it knows of.
+
+The function gets one observed step of one server, and returns how that step breaks the rule in its
+docstring, or None. `spec.rule_forms.Rule` explains the arguments of ``@rule``. The step's
+``evidence`` is the monitor's own record of the messages that have reached the server.
+"""
 
 from __future__ import annotations
 

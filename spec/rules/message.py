@@ -1,4 +1,10 @@
-"""The rule on the contents of messages (Figure 2, arguments and results)."""
+"""The rule that a Raft server sends only well-formed messages (Figure 2, arguments and results).
+
+For example, an AppendEntries of term 2 must not carry an entry of term 3. `message_well_formed`
+gets one observed step of one server, and returns how its messages break the rule, or None.
+`spec.rule_forms.Rule` explains the arguments of ``@rule``. The other functions allow for
+implementations that use term 0 where the paper never does.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""A mutant: the core with some of its functions replaced, so that it breaks a rule of Raft.
+"""Defines a *mutant*: raft-ref's own Raft, the *core*, with some functions replaced to plant a bug.
+
+Mutants test the checks: one that passes a known bug is too weak. A *control* is a harmless change,
+which no check may report. The other modules of this package declare both with the decorators here.
 
 The core does not know about mutants. The replacements are in force only while a mutant takes a
 step (`Mutant.in_force`). Other bugs are not in a step, but in when its writes reach the disk. For

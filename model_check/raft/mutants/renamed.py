@@ -1,4 +1,8 @@
-"""The present id of each mutant that stored reports and suites of vectors name by a former one."""
+"""Maps the former ids of mutants, the Rafts with planted bugs, to their present ids.
+
+Users' saved reports and suites of test vectors name a mutant by its id, and must still open after
+it was renamed.
+"""
 
 RENAMED_MUTANTS = {
     "candidate-takes-its-votes-along": "candidate-keeps-votes-in-new-term",

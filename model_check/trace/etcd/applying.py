@@ -1,5 +1,4 @@
-"""Infers at which steps a server of etcd's Raft applies a membership change, from its logged
-events.
+"""Infers from the events that etcd's Raft logs when a server applies a membership change.
 
 In etcd, a configuration takes effect when its entry is applied. The trace checker must know that
 moment to count quorums, so the reader of etcd's traces adds it to each step here.

@@ -1,5 +1,4 @@
-"""Groups the events that etcd's Raft logs into steps, which the trace checker tests against the
-rules.
+"""Groups the events that etcd's Raft logs into steps, for the trace checker to test.
 
 A *step* is one cause, such as a message that arrives, with the server's new state and all that it
 sends. etcd logs each of these parts as a line of its own. The line ``Ready`` says that it hands its

@@ -1,5 +1,4 @@
-"""Parses a *trace*, the JSON lines in which a Raft's servers log their steps, for the trace
-checker.
+"""Parses a *trace*, the JSON lines in which a Raft's servers log their steps to be checked.
 
 This is the reader of raft-ref's own format; see ``spec/formats/trace_format.md``. The header, a
 trace's first line, names the servers and makes *claims* about the logging, such as that no line is

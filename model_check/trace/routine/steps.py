@@ -1,5 +1,4 @@
-"""A compact form, `PlainStep`, for the commonest steps in a *trace*, a real Raft's log of its
-steps.
+"""`PlainStep`: a compact form of the commonest steps in a *trace*, a real Raft's log of its steps.
 
 A trace may have millions of steps, nearly all under a stable leader. `native.plain` parses those
 into this form, and the checker's fast path accepts them without running the rules. If it cannot,

@@ -1,4 +1,7 @@
-"""Decides from handshakes whether a peer has lost data.
+"""Keeps a Raft server that has lost its data, or was restored from an old copy, out of its cluster.
+
+Each connection between two live servers begins with a `handshake`, which asks `Acquaintances`
+whether to admit the peer. A *run* is the life of a server's process from one start to its end.
 
 **Lost data.** Raft is safe only if a server never forgets a vote or an entry. A server that starts
 with an empty directory, or with an older copy of its own, cannot know that it has. But the others

@@ -1,4 +1,7 @@
-"""An operator's client: changes the members of a cluster, and asks for its state.
+"""The client behind an operator's commands to a live cluster, such as ``raft-ref cluster status``.
+
+`Admin` asks the servers for their state, and gives the leader *orders*: to add, promote or remove a
+member, or to transfer the leadership.
 
 It connects to the port for servers, and authenticates as they do: by the cluster's secret, by a
 server's certificate, or both. It finds the leader by itself.

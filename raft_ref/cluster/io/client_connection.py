@@ -1,4 +1,8 @@
-"""One connection of a client, with flow control.
+"""Serves one client's TCP connection to the replicated key-value store, with flow control.
+
+`client_port` creates a `ClientConnection`, an asyncio protocol, for each client. It parses Redis
+commands (`resp`), passes them on to Raft, and writes the replies in the order of the commands. A
+*read by index* is answered without a log entry (dissertation §6.4).
 
 The server reads from a client only as long as the client reads its replies. When it stops, the
 server stops reading from it: further commands stay in the socket, and no other client waits for

@@ -1,4 +1,7 @@
-"""The port for clients: accepts connections, and enforces the limits that concern all of them.
+"""Listens for the Redis clients of one server of the replicated key-value store.
+
+`node` starts one `ClientPort`. It gives each client a `client_connection`, passes their commands on
+to the Raft server, and enforces the limits that concern all clients together.
 
 Every resource that clients can occupy is limited (see `limits`), and a client that exceeds a limit
 is disconnected.

@@ -1,4 +1,6 @@
-"""Makes files and their names durable.
+"""Syncs the files of a live Raft server, and the directories that name them, to the disk.
+
+Raft is safe only if what a server has stored survives a power cut.
 
 A file survives a power cut only if its content was synced, and also its name in each directory
 above it. A process that was killed may have left any of these undone, and the next one cannot tell:

@@ -1,4 +1,8 @@
-"""The handshake between two servers: mutual authentication, and a check of their configuration.
+"""The handshake that opens each connection between two live Raft servers.
+
+Before any Raft message flows, the two authenticate each other, and check that they belong to the
+same cluster. The *founders* are that cluster's first members. A *run* identifies one start of a
+server, and its *stage* says whether it has taken part in the cluster yet.
 
 ::
 

@@ -1,4 +1,7 @@
-"""Reads and verifies a server's database, without changing any of its files.
+"""Verifies the SQLite database with a live Raft server's term, vote and log, at the server's start.
+
+No file is changed. `sqlite` opens the database for writing only after `InspectedDatabase` has
+accepted it.
 
 A server whose database is damaged does not start, since it may have forgotten a vote or an
 acknowledged entry. Its files must then stay as they are, for repair and for the next start. Even

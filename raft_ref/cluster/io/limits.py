@@ -1,4 +1,7 @@
-"""The limits for clients of one server, named as in Redis.
+"""The limits that keep clients from exhausting a server of the replicated key-value store.
+
+An operator sets them in the table ``[clients]`` of the server's settings file, under the names that
+Redis uses. `client_limits` parses that table.
 
 ============================  ==========================  ========================================
 name                          default                     limits

@@ -1,4 +1,6 @@
-"""Clients that send requests as fast as they get replies, to measure a cluster.
+"""A load generator for benchmarks of a key-value cluster: clients that send without a pause.
+
+`run_load` drives some clients of one server for a fixed time, and returns each request's latency.
 
 Each client has a connection of its own, and one request at a time. The requests are encoded in
 advance, and one loop without asyncio serves all clients. So a client costs about two system calls

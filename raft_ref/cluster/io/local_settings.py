@@ -1,4 +1,9 @@
-"""Writes the settings files of a cluster on this machine."""
+"""Writes the TOML settings files for a cluster of Raft servers that all run on this machine.
+
+`local_cluster` calls this before it starts the processes. Each server gets a folder of its own, and
+free ports on loopback. The *founders* are the cluster's first members. `settings` describes the
+file, and reads it.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Unused ports on the loopback interface."""
+"""Finds unused TCP ports on 127.0.0.1, for clusters whose servers all run on this machine.
+
+Each server's settings must name the ports of all others before any of them starts. So a server
+cannot just bind port 0, and its ports must stay free until it binds them.
+"""
 
 from __future__ import annotations
 

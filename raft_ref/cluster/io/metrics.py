@@ -1,4 +1,9 @@
-"""The counters and histograms of a live server, for Prometheus."""
+"""The Prometheus metrics of one live Raft server, such as its steps and the duration of its writes.
+
+The server's parts count into one `ServerMetrics`. It answers Prometheus through `metrics_server`,
+and supplies totals for the Redis command ``INFO``. Counting is on the path of every request, so the
+counters are plain numbers, which are converted only when they are collected.
+"""
 
 from __future__ import annotations
 

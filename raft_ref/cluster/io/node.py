@@ -1,4 +1,8 @@
-"""A live server: `Server` and `Driver` with a clock, connections, a disk and clients.
+"""Runs one Raft server of the key-value cluster with a real clock, sockets, disk and clients.
+
+The server's logic, `Server`, does no I/O. It takes inputs, such as messages and commands, and
+returns a *batch* of effects, which a `Driver` saves and then sends. `LiveNode` connects the two to
+asyncio. A *frame* is a message between servers, and a *job* is slow work on snapshot files.
 
 `LiveNode.run` is the loop that the package `raft_ref.cluster.server` describes: wait for inputs or
 for the server's deadline, handle them, and carry out the batch. Connections queue inputs meanwhile.

@@ -1,4 +1,7 @@
-"""The port for servers and operators: authenticates connections, and decodes and validates frames.
+"""Accepts the connections of other Raft servers and of operators at a live server.
+
+It authenticates each connection, and then decodes and validates its *frames*, the messages, before
+it passes them to `node`. `peer_sender` is the other end.
 
 A *stranger* is a connection that has not completed the `handshake`. The server limits how many
 there are, how long they may take and how much they may send. So somebody without the secret or a

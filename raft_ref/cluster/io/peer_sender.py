@@ -1,4 +1,7 @@
-"""The outgoing connection to one other server. It is opened again whenever it breaks.
+"""Sends a live Raft server's messages, its *frames*, to one other server over TCP.
+
+`transport` keeps a `PeerSender` for each peer. It connects, performs the `handshake`, and connects
+again whenever the connection breaks.
 
 Frames that cannot be sent yet wait in an `outbox`, where Raft messages have priority. Only there
 can a frame overtake others. So little is taken from the outbox at a time: the next frames only when

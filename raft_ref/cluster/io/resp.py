@@ -1,4 +1,6 @@
-"""The Redis protocol (RESP), versions 2 and 3, without sockets.
+"""The Redis protocol (RESP 2 and 3), which clients speak to the replicated key-value store.
+
+This module has no sockets: `client_connection` feeds it bytes, and carries out what it returns.
 
 `RespConnection` turns the input of a client into instructions for the server, and replies into
 bytes. Stock clients such as redis-cli and redis-py send some commands about the connection itself,

@@ -1,4 +1,6 @@
-"""An incremental parser for commands in the Redis protocol, with limits.
+"""An incremental parser, with limits, for the Redis commands that clients send to the store.
+
+Give `CommandParser.feed` the bytes as they arrive, and call `next_command` until it returns None.
 
 A command is an array of bulk strings, so nothing is nested. Each length is checked when its header
 arrives. No memory is allocated for announced data: the parser holds only bytes that have arrived,

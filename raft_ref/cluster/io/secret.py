@@ -1,4 +1,9 @@
-"""The secret of the servers and the password of clients: files that only their owner can read."""
+"""Reads the two credentials of a live cluster from files that only their owner may read.
+
+Servers prove to each other that they know the cluster's *secret* (`handshake`). Clients give the
+optional *password*, as in Redis. The settings name both files. `make_secret` writes the secret of a
+new cluster.
+"""
 
 from __future__ import annotations
 

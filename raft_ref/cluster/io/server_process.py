@@ -1,4 +1,7 @@
-"""Runs one server as a process, until it gets SIGTERM or SIGINT, or is removed.
+"""The main function of a live Raft server's process, which ``raft-ref cluster node`` calls.
+
+`serve` sets up logs, signals and the limit on open files. It then runs the server (`node`) until it
+gets SIGTERM or SIGINT, or is removed from its cluster.
 
 All that it writes is private to its user, since the files hold the clients' values.
 """

@@ -1,4 +1,4 @@
-"""The persistent state of one server in an SQLite database.
+"""Stores a live Raft server's term, vote and log (Figure 2, persistent state) in SQLite.
 
 Each change is a transaction that writes the term, the vote, and the new entries, but never the
 whole log. With ``synchronous=FULL`` it is on the disk before `save_now` returns. SQLite

@@ -1,4 +1,9 @@
-"""The errors of a server's directory, in the words of an operator."""
+"""Turns failures of a live Raft server's database and files into messages for its operator.
+
+A server that cannot trust its stored term, vote or log must stop. The code that reads and writes
+them runs inside `storage_errors`, so that it stops with a `StorageError` that names the file, the
+problem and, where there is one, the remedy.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Saves the changes of a live server in a thread, so that its event loop goes on meanwhile."""
+"""Saves a live Raft server's changes of term, vote and log in a thread, off its asyncio event loop.
+
+A save waits for the disk, and meanwhile the loop must go on reading from clients and peers. The
+server awaits `StorageThread.save` before it sends the messages that depend on the change. There is
+one save at a time, so a single thread and two queues suffice.
+"""
 
 from __future__ import annotations
 

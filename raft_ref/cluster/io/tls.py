@@ -1,4 +1,10 @@
-"""Mutual TLS between servers: each proves with a certificate that it is ``server-ID``."""
+"""Mutual TLS for the connections between the servers of a live Raft cluster.
+
+Each server has a certificate in the name ``server-ID``, such as ``server-2``, from the authority
+that its settings name. `contexts` makes both ends of a connection show one. `is_certified` then
+tells whether the peer is the server that it claims to be, so that no member can vote in another's
+name.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""The trace file of one server, kept consistent with its persistent state.
+"""Writes a live server's *trace*: a JSON log of its Raft steps, which ``raft-ref trace`` can check.
+
+The trace must agree with the server's database after any crash. Otherwise a correct server would
+seem to restart with entries that it never received.
 
 If the process is killed, the file may lack the latest steps, or end with half a line. So the lines
 of the steps that made a change are also stored with it, in the same transaction, together with

@@ -1,4 +1,7 @@
-"""The connections between servers: TCP, each used in one direction.
+"""Manages the TCP connections of a live Raft server to its peers. Each is used in one direction.
+
+`node` calls `Transport.send` with a *frame*, one message for another server, and
+`Transport.follow_members` when the members change.
 
 Each server connects to every other member, and to any other server to which it has something to
 send. After the `handshake`, the connecting server sends frames (`peer_sender`), and the accepting

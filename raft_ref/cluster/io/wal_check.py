@@ -1,5 +1,8 @@
 """Detects a damaged write-ahead log of SQLite, and tells it from one that was cut off.
 
+A live Raft server keeps its term, vote and log in SQLite, and must not start if it has lost any of
+them. So `inspection` calls `find_damage` first.
+
 SQLite assumes that the log ends at the first frame with a wrong checksum: a crash may have
 interrupted the last write. But if that frame was damaged later, SQLite silently drops committed
 transactions.

@@ -1,4 +1,7 @@
-"""The file ``raft.db-watermark``: a lower bound on what the database beside it must hold.
+"""Detects that a Raft server's SQLite database has lost its latest transactions.
+
+Such a server may have forgotten a vote or an entry, and must not start. The file
+``raft.db-watermark`` gives a lower bound on what the database beside it must hold.
 
 A database whose write-ahead log is missing, cut or older is still consistent, and SQLite opens it
 without its latest transactions. So transactions are numbered, and each number is written to this

@@ -1,4 +1,4 @@
-"""The encoding of frames: four bytes for the length, then MessagePack.
+"""Encodes *frames*, the messages between live Raft servers: a four-byte length, then MessagePack.
 
 Each kind of frame is a `Struct` with limits on each field, written as an array that begins with the
 number of its kind. Lengths and numbers are checked while a frame is decoded, before any object is

@@ -1,4 +1,9 @@
-"""Carries out an operator's orders at the leader, and promotes learners that have caught up.
+"""Carries out an operator's *orders* at a Raft leader: to add, promote or remove a server, or to
+transfer the leadership.
+
+An order takes several steps of Raft, so `server` calls `Administration.advance` until it is
+answered. That also promotes learners that have caught up. The *core* is the pure Raft,
+`raft_ref.step`.
 
 The core decides whether a configuration is safe (`raft_ref.extensions.membership`). This module
 also refuses one that is safe but would stop the cluster: a majority of the new voters must have

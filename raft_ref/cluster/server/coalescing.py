@@ -1,4 +1,7 @@
-"""Sends fewer AppendEntries: merges consecutive ones, and delays small ones.
+"""Makes a Raft leader send fewer AppendEntries: merges consecutive ones, and delays small ones.
+
+`server` passes the steps of each batch through a `Coalescer` before their messages leave. The
+*core* is the pure Raft that has taken these steps, `raft_ref.step`.
 
 The core sends entries as soon as a client requests them (see `raft_ref.extensions.pipelining`).
 Each message costs the follower a write to its disk and a reply. So, like Nagle's algorithm for TCP:

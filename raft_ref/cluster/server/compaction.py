@@ -1,4 +1,7 @@
-"""Decides when a server takes a snapshot, and when it discards its log (dissertation §5.1).
+"""Decides when a Raft server takes a snapshot, and when it discards its log (dissertation §5.1).
+
+`snapshots` asks `Compaction` for both decisions. The file itself is written by a *job*, away from
+the server's loop.
 
 A snapshot is due when the log has grown about as large as the last snapshot (§5.1.2). So writing
 snapshots takes a bounded share of the disk's time, and the log stays in proportion to the store.

@@ -1,4 +1,7 @@
-"""The values of the store that have elements: lists, sets, hashes and sorted sets, as in Redis.
+"""The lists, sets, hashes and sorted sets that a key of the replicated store may hold, as in Redis.
+
+`operations` implements the Redis commands on them. Every Raft server must reach the same state, so
+no order here depends on hashing.
 
 Commands change a container in place. A snapshot has it as `Element`s, in an order that restores
 everything on which a later command depends.

@@ -1,4 +1,8 @@
-"""Receives a snapshot in chunks (Figure 13, receiver rules 2 to 5).
+"""Fetches a leader's snapshot in chunks, for a lagging follower (Figure 13, receiver rules 2 to 5).
+
+The *core*, the pure Raft, knows only a single InstallSnapshot without data. `Downloads` holds that
+message back, and moves the file. It does no I/O: it returns *frames* to send and *jobs* for the
+disk.
 
 ::
 

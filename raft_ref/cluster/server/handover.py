@@ -1,7 +1,10 @@
-"""A server that is asked to stop: a leader first hands over (dissertation §3.10).
+"""Lets a Raft leader that is asked to stop first transfer its leadership (dissertation §3.10).
 
 Otherwise the cluster would have no leader for an election timeout, and the outcome of all open
 requests would be unknown.
+
+`server` calls `Handover.begin` on SIGTERM, and then `advance` until `is_over`. That takes a bounded
+time, even if no follower takes over.
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""The work on snapshot files, which takes too long for a server to wait for it.
+"""Describes the work on a Raft server's snapshot files, such as writing one, as values: *jobs*.
+
+It takes too long for the server to wait for it. The server's logic does no I/O, and returns its
+effects as a *batch*. Its *host*, the live process or the simulation, carries them out.
 
 A server puts *jobs* into its batch. Once the batch's change is durable, the host calls `run_job`
 for each, away from the server's loop, and gives the result to the server as an input. A

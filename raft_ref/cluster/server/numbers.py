@@ -1,8 +1,9 @@
-"""Parses the numbers in commands.
+"""Parses the integers and the scores in the key-value store's commands, as Redis does.
 
-Before protocol 10, servers differed from Redis: ``007`` was an integer, for example. An entry must
-have the same effect on every server, and whenever the log is replayed. So those rules still apply
-to the entries before `roster.PROTOCOL_ENTRY`.
+There are two sets of `NumberRules`. Before version 10 of the protocol between servers, the store
+differed from Redis: ``007`` was an integer, for example. A log entry must have the same effect on
+every server, and whenever the log is replayed. So the old rules still apply to the entries before
+`roster.PROTOCOL_ENTRY`, the entry by which a cluster switches.
 """
 
 from __future__ import annotations

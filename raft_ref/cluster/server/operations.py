@@ -1,4 +1,7 @@
-"""The commands that concern only the store. Their replies are those of Redis.
+"""Implements the Redis commands of the replicated key-value store, such as ``SET`` and ``RPUSH``.
+
+`state_machine` calls `execute` for each committed command, as a tuple of byte strings, its *words*.
+The replies are those of Redis. Sessions, which are not about the store, are handled there.
 
 The result of a command depends only on the store. So ``SPOP``, which is random in Redis, takes the
 member that was added last. A command that fails changes nothing.

@@ -1,4 +1,6 @@
-"""The orders of an operator, and their answers. They travel as JSON; see `io.admin`.
+"""The *orders* that an operator can give a Raft cluster, such as to add a server, with answers.
+
+`io.admin` sends them as JSON, and `administration` carries them out at the leader.
 
 An order names a goal, so it may be repeated: one whose goal is reached is answered ``done``.
 """

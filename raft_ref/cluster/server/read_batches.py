@@ -1,4 +1,7 @@
-"""Answers clients' reads by index, many with one round of heartbeats (dissertation §6.4).
+"""Answers many clients' reads with one round of heartbeats (ReadIndex, dissertation §6.4).
+
+The *core*, the pure Raft, takes a `ReadRequest`, and answers it once the server's store is known to
+be up to date. `ReadBatches` stands between it and the clients.
 
 A read may be answered when the core answers any `ReadRequest` that was made after the read began.
 So the server makes one request for all reads that wait, and the next when that has ended. The

@@ -1,4 +1,8 @@
-"""The core as one server runs it: its state, its timers and its state machine.
+"""Joins raft-ref's pure Raft, the *core*, with the timers and the key-value store of one server.
+
+The core only maps a state and an event to a new state and outputs. A `Replica` keeps that state,
+turns elapsed timers into events, and applies committed entries. A *batch* is the effects that the
+server has collected to be saved and sent.
 
 `Replica.step` is the only caller of `raft_ref.step`. It carries out the outputs that stay inside
 the server, and records the step for the batch.

@@ -1,6 +1,10 @@
-"""The replies to clients.
+"""The replies of the replicated key-value store to its clients, as plain values.
 
-They also travel between servers: their class names are part of the format of frames.
+Two errors say what has become of a command that got no result. After `not_done`, a client may
+safely send it again. After `unknown`, it may have been applied.
+
+A leader also sends replies to the server that has forwarded a command. So their class names are
+part of the format between servers, and must not change.
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""Tracks each client request until its outcome is known, or can no longer be known.
+"""Tracks each client's command at a Raft server until its outcome is known, or cannot be.
+
+A client may send to any server, and leaders change, so a command may be forwarded, retried or lost.
+`server` tells `Requests` what happens, and sends the replies that it returns.
 
 A request is *waiting* until a leader is known. Then it is *forwarded* to the leader, or *appended*
 if this server leads. An appended request is decided when an entry is applied at its index. If the

@@ -1,4 +1,8 @@
-"""Sends the heartbeats of a round for reads to a quorum first, and to the others only if needed.
+"""Makes linearizable reads cheaper: a leader sends their heartbeats to a quorum first, and to the
+others only if needed.
+
+A leader confirms reads by a *round*, a numbered heartbeat to each follower (dissertation §6.4).
+`ThriftyRounds` filters the messages of the *core*, the pure Raft, before they leave.
 
 The core sends them to all members, but a quorum's answers confirm the round. So the others'
 heartbeats are held back. They leave if the round is not confirmed soon, and are dropped otherwise.

@@ -1,4 +1,7 @@
-"""A fast path for a leader's steps while no membership change is in progress.
+"""A fast path for a Raft leader's steps while no membership change is in progress.
+
+Before each step, `replica` asks `SettledMembers` which `Config`, the set of enabled extensions and
+servers, to give to the *core*, the pure Raft.
 
 With `single_server_changes`, each step of a leader also looks for all that a new configuration may
 call for (`raft_ref.reconfiguration.follow_up`). That is a third of its time. Suppose that the log

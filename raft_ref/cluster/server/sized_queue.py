@@ -1,4 +1,8 @@
-"""A queue that knows the total size of its items, so that it can be bounded by memory."""
+"""A queue that knows the total size of its items, so that it can be bounded by memory.
+
+A Raft server's `inbox` and `outbox` use it, since one message may hold a few bytes or many entries.
+The caller gives each item's size, and decides what to drop.
+"""
 
 from __future__ import annotations
 

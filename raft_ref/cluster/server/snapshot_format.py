@@ -1,4 +1,6 @@
-"""The content of a snapshot file.
+"""The file format of a Raft snapshot of the key-value store: its keys, and its clients' sessions.
+
+`blocks_of` encodes a frozen state machine, and `image_in` verifies and decodes a file.
 
 A file is a sequence of *blocks*: four bytes for the length, then MessagePack. The first block is a
 `_Head`. The others hold sessions, the least recently used first, and then keys with their values.

@@ -1,8 +1,10 @@
-"""The snapshots of one server: takes its own, serves them to followers, and installs a leader's.
+"""Takes a Raft server's snapshots, serves them to followers, and installs a leader's (§7).
 
-The core sees only `Compact` and the InstallSnapshot (see `raft_ref.extensions.snapshots`). This
-module keeps one invariant for it: the log's base always has a durable file, and the state machine
-is that file with the later applied entries.
+The *core*, the pure Raft, never sees a snapshot's data, but only the event `Compact` and the
+message InstallSnapshot (`raft_ref.extensions.snapshots`). This module moves the data, by *frames*
+to other servers and *jobs* for the disk. It keeps one invariant: the log's *base*, the last entry
+that it has discarded, always has a durable file, and the state machine is that file with the later
+applied entries.
 """
 
 from __future__ import annotations

@@ -1,4 +1,10 @@
-"""The timers of a server: heartbeats and election timeouts (§5.2), and those of extensions."""
+"""The timers of one Raft server: heartbeats and election timeouts (§5.2), and those of extensions.
+
+The pure Raft has no clock, and takes each timeout as an event. `Timing` has the configured
+durations, and `Timers` the time at which each timer next elapses. `replica` restarts them, and
+turns those that have elapsed into events. The caller passes the time, so the same code runs in
+simulation.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""A simulated disk. Writing takes time, and a crash during a write may have prevented it."""
+"""The disk of one Raft server in the deterministic simulation of the key-value cluster.
+
+It stands in for SQLite. A write takes a random amount of simulated time, and if the server crashes
+meanwhile, it is either durable or lost. The disk also keeps the server's *trace*, the list of its
+steps, which is checked against Raft's rules after the run.
+"""
 
 from __future__ import annotations
 

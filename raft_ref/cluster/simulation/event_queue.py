@@ -1,4 +1,9 @@
-"""Simulated time: actions are called in the order of the times for which they are scheduled."""
+"""The clock of the deterministic simulation of a Raft cluster: a queue of scheduled actions.
+
+Nothing in the simulation sleeps. The network, the disks and the clients each schedule a callback
+with `EventQueue.after`, and `run_until` jumps from one to the next. Ties keep the order of
+scheduling, so a seed always gives the same run.
+"""
 
 from __future__ import annotations
 

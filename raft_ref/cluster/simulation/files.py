@@ -1,4 +1,8 @@
-"""The simulated directory of a server's snapshots, which a power cut damages."""
+"""The directory of a Raft server's snapshot files, in memory, for the deterministic simulation.
+
+It remembers how much of each file was synced. A simulated power cut damages the rest, which tests
+that a server relies on a snapshot only once it is durable.
+"""
 
 from __future__ import annotations
 

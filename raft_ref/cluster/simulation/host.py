@@ -1,4 +1,7 @@
-"""A simulated machine with one server, which can crash, restart, and be suspended.
+"""A simulated machine with one Raft server, which can crash, restart, and be suspended.
+
+The server's logic does no I/O, and returns its effects as a *batch*, which a `Driver` saves and
+sends. A *frame* is a message between servers.
 
 It does what `io.node` does live: it passes inputs to the server, and carries out one batch after
 another. The driver's coroutine runs without an event loop. Whenever it awaits a `Delay` of the

@@ -1,4 +1,9 @@
-"""A simulated network that delays, loses, repeats and reorders frames, and can be partitioned."""
+"""The network between the Raft servers in the deterministic simulation of the key-value cluster.
+
+It loses, repeats and delays *frames*, the servers' messages, by the run's seeded generator. Delays
+vary, which reorders them. `faults` partitions the network through ``cut``, and worsens its
+``conditions`` for a while.
+"""
 
 from __future__ import annotations
 

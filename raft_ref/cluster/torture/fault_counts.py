@@ -1,4 +1,9 @@
-"""Counts the faults in a run."""
+"""Counts the faults that ``raft-ref cluster torture`` has really injected into live servers.
+
+A run that passes means little if few faults took effect, so its result includes these numbers. A
+*frame* is a message between two servers, and a *storm* is a time in which far more of them are
+lost, repeated and delayed.
+"""
 
 from __future__ import annotations
 

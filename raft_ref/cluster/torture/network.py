@@ -1,4 +1,6 @@
-"""Proxies between the servers, which inject faults into the traffic of each direction.
+"""TCP proxies that inject network faults between the Raft servers of ``raft-ref cluster torture``.
+
+They work on *frames*, the whole messages, in each direction separately. `nemesis` sets the faults.
 
 A server that connects to another one reaches the other's proxy, which connects to it and relays the
 handshake. The hello tells the proxy who has connected. Each later frame may be lost, repeated or

@@ -1,4 +1,6 @@
-"""A disk that loses whatever was not synced, for real processes.
+"""Simulates a power cut for the real server processes of ``raft-ref cluster torture``.
+
+The disk loses whatever was not synced, which tests that a Raft server syncs before it answers.
 
 ``kill -9`` loses nothing that a process has written, since the kernel keeps it. So a server runs
 under strace, which records its system calls on files. `VolatileDisk` follows them, and knows at

@@ -1,4 +1,9 @@
-"""An operator who replaces servers and moves the leadership, while the faults go on."""
+"""Plays the operator in ``raft-ref cluster torture``: replaces servers and moves the leadership.
+
+The run injects faults into the live Raft cluster meanwhile, which tests membership changes under
+crashes and partitions. An order may therefore fail or go unanswered, and those of a replacement are
+repeated.
+"""
 
 from __future__ import annotations
 

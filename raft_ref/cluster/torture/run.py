@@ -1,4 +1,7 @@
-"""A whole torture run: a live cluster with clients and faults, and then some time without faults.
+"""Runs ``raft-ref cluster torture``: a Jepsen-like test of real Raft servers on this machine.
+
+A run has a time with faults, and then one without. Its outcome, such as the clients' history, is
+checked by `model_check.cluster`.
 
 `torture` starts the proxies and the cluster. Then clients send commands while the `Nemesis` injects
 faults. Meanwhile, the run polls the servers, to know the leader and to notice servers that have

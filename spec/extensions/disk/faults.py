@@ -1,4 +1,8 @@
-"""The states from which a server may restart after a fault of its disk.
+"""Computes the stored state from which a Raft server may rightly restart after a fault of its disk.
+
+A check that injects such a fault must not report the data that the fault itself has destroyed. So
+it checks the restart against the legal leftover that is most like the state that the server has
+recovered.
 
 A plain crash leaves exactly the durable state. Reordered writes leave a mix of that state and the
 outstanding writes, and damage takes entries that were durable. The rules on restarts judge the

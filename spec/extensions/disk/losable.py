@@ -1,4 +1,6 @@
-"""The changes that a crash may undo at a server which does not report its disk.
+"""Works out what a crash may undo at a Raft server that does not report what it has stored.
+
+A check must not report a restart that loses only such changes, and must report any further loss.
 
 Figure 2 asks for a write before a response, not after every change. So a crash may lose a term, a
 vote or an entry on which no message and no commit has depended. The conditions are those of an

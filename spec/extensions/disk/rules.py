@@ -4,6 +4,9 @@ A promise must outlive a crash, so it leaves a server only once it is durable. E
 leave earlier: a leader may send entries that it is still writing (dissertation §10.2.1), and a
 follower may apply entries that it has not written yet. With a synchronous disk, every step is
 durable before its messages leave, so that no step can break these rules.
+
+Each function gets one observed step of one server, and returns how that step breaks the rule in its
+docstring, or None; see `spec.rule_forms`.
 """
 
 from __future__ import annotations

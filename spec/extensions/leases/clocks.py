@@ -1,4 +1,9 @@
-"""The assumption about clocks on which leases depend (dissertation §6.4.1).
+"""The assumption about clocks without which a Raft leader's lease is unsafe (dissertation §6.4.1).
+
+A leader's lease begins with a *round*, a numbered heartbeat, and must expire before any follower
+that has received it may elect another leader. A search fires timers in any order, so it uses this
+class to leave out the runs that break the assumption. The class has the form of a property: each
+step may add a *fact* to a *memory* (`spec.property_forms`).
 
 It holds if the lease time, multiplied by the bound on clock drift, is below the minimum election
 timeout, and a leader checks its lease timer before it handles a read. No time appears here: the

@@ -3,6 +3,9 @@
 In all other rules, a *majority* is a quorum of the members in force. The monitor reads these from
 the server's log (`MonitorState.members`), so learners and removed servers never count, whatever the
 server believes. The rules here make sure that any two quorums that can still decide overlap.
+
+Each rule is a function that gets one observed step of one server, and returns how that step breaks
+the rule in its docstring, or None; see `spec.rule_forms`.
 """
 
 from __future__ import annotations

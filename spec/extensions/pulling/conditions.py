@@ -1,4 +1,9 @@
-"""The three conditions that the rules add for a Raft that pulls.
+"""Three conditions for a Raft whose followers fetch entries from their leader, as in Kafka's KRaft.
+
+A `Fetch` names an entry of the follower's log. If the leader lacks it, `FetchDiverged` says so, and
+the follower cuts its log. Neither may misstate its log, and the follower may cut only what is
+proved wrong. Each function returns a `Mismatch` if that is broken, and is called by a rule of
+`spec.rules`.
 
 ACK-CONFIRMED has `untrue_fetch`, APPEND-TRUTHFUL `untrue_divergence`, and FOLLOWER-SPLICE-CONFLICT
 `unfounded_truncation`. The proof does not cover them. ``tests/support/pulling_model.py`` explores

@@ -6,6 +6,9 @@ reflects. A *round* is a number in a leader's request, which the reply repeats.
 A server may also ask a leader for the index (`ReadIndex`). The leader then owes all that it owes
 for a read of its own, except to apply the entries. The server that asked must only reach that
 index, or may pass it on to a server that had asked it in turn.
+
+Each rule is a function that gets one observed step of one server, and returns how that step breaks
+the rule in its docstring, or None; see `spec.rule_forms`.
 """
 
 from __future__ import annotations

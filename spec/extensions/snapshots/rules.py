@@ -4,6 +4,9 @@ A log's *base* is the last entry that the server has discarded. It may keep entr
 snapshot covers; its base is then before the end of that snapshot. A step in which the base moves
 changes the log as these rules say, not as those on AppendEntries do. For the rules on commits and
 acknowledgements, a snapshot counts as a heartbeat (`raft_ref.messages.as_append_entries`).
+
+Each rule is a function that gets one observed step of one server, and returns how that step breaks
+the rule in its docstring, or None; see `spec.rule_forms`.
 """
 
 from __future__ import annotations

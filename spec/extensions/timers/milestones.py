@@ -1,4 +1,9 @@
-"""A reset of the election timer that the rules allow, but that can cost availability."""
+"""Detects a follower that resets its election timer for a candidate which it refuses.
+
+Raft's rules allow that when the term rises. But a candidate that cannot win may then keep the
+better ones from ever timing out. The event is a `Milestone`, one that checks watch for
+(`spec.milestones`), so that the user gets a note on it.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Reads that are confirmed by the term and the voters with which they began.
+"""Tracks reads for Raft libraries that confirm a read by the term and voters of its beginning.
+
+A leader confirms a read by a quorum's answers to a *round*, a numbered heartbeat (dissertation
+§6.4). Some libraries go on counting answers after the term or the members have changed. The monitor
+of the rules allows that as a *deviation*, and keeps the record here, a part of its *evidence*, to
+check it.
 
 A server that answers a round of that term, sent after the read began, was in no later term when the
 read began. If a quorum does so, no later leader had committed anything by then. It does not matter

@@ -1,7 +1,12 @@
-"""How the evidence about pre-votes, contact and transfers changes in a step.
+"""Tracks from outside a Raft server's pre-votes, its contact with a leader, and transfers.
 
-Unlike votes and acknowledgements, this evidence expires: a timer ends it. Each function takes the
-value of one field of `spec.observation.evidence.Evidence`, and returns its value after the step.
+The rules on these extensions (`spec.extensions.elections`) depend on the past: a follower must
+refuse a pre-vote if it has heard from its leader since its last timeout. The monitor of the rules
+keeps such facts in its own record, the *evidence*. Unlike votes and acknowledgements, they expire:
+a timer ends them.
+
+Each function takes the value of one field of `spec.observation.evidence.Evidence`, and returns its
+value after a step. Its docstring says when the value changes.
 """
 
 from __future__ import annotations

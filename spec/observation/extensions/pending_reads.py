@@ -1,7 +1,12 @@
-"""The reads that wait at a server, in the order in which they began.
+"""The queue of unanswered reads that the monitor of Raft's rules keeps for one server.
 
-An earlier read has seen all that a later one has. So the reads that a step changes are adjacent,
-and bisection finds them among thousands.
+A leader may answer a read once it is *confirmed*: a quorum has answered a *round*, a numbered
+heartbeat, that was sent after the read began (dissertation §6.4). A follower needs an index from
+its leader. So each `PendingRead` records what has happened since it began, and `reads` updates the
+queue in each step with the functions here.
+
+The queue is in the order in which the reads began, and an earlier read has seen all that a later
+one has. So the reads that a step changes are adjacent, and bisection finds them among thousands.
 """
 
 from __future__ import annotations

@@ -1,4 +1,9 @@
-"""The evidence about reads and leases (dissertation §6.4, §6.4.1).
+"""Tracks from outside when a Raft server may answer each of its reads (dissertation §6.4, §6.4.1).
+
+A leader numbers its heartbeats in *rounds*. A read is *confirmed* once a quorum has answered a
+round sent after the read began, or if the leader holds a lease. The monitor of the rules does not
+trust the server's own count, and keeps this record, a part of its *evidence*, from the messages
+alone.
 
 A read may be answered long after it became safe to answer, even by a server that no longer leads.
 So the monitor notes for each pending read what has happened since it began. A follower's request

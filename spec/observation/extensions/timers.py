@@ -1,4 +1,8 @@
-"""Which steps require a reset of the election timer, and which allow one.
+"""Tracks from outside when a Raft server must reset its election timer, and when it may (§5.2).
+
+For example, an AppendEntries of its leader requires a reset, and a client's request allows none.
+The monitor of the rules keeps these causes in a `TimerEvidence`, which
+`spec.extensions.timers.rules` compares with the resets that the server reports.
 
 A server may reset its timer before or after the write that a message causes. So the monitor treats
 the steps from one idle state to the next as a whole: a cause allows a reset until the server is

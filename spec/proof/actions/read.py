@@ -1,7 +1,12 @@
-"""Actions on pending reads, as in `spec.observation.extensions.reads.ReadEvidence` without leases.
+"""The transitions of the proof's model of Raft in which a read begins, is confirmed, or ends.
 
-They change only evidence and ghost variables. Each is about one read; a step takes it for every
-read that it concerns.
+A leader *confirms* a read by a quorum's answers to a *round*, a numbered heartbeat (dissertation
+§6.4). Each function returns a `ProofAction`: formulas for one step of ``SERVER`` from the cluster's
+state ``PRE``. They change only the record of pending reads, as in
+`spec.observation.extensions.reads.ReadEvidence` without leases, and *ghost variables*, which record
+history for the invariants.
+
+Each action is about one read, ``READ``; a step takes it for every read that it concerns.
 """
 
 from __future__ import annotations

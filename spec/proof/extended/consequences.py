@@ -1,4 +1,10 @@
-"""Consequences of the invariants, in one state. The main one says which quorums intersect.
+"""Proves which quorums intersect while a Raft cluster's members change (§6), and related lemmas.
+
+They follow from the invariants of the proof of safety in a single state, and later proofs assume
+them. An entry is *counted* once its own leader has committed it by a quorum, and *overruled* once a
+later leader is elected without it. The *settled* entry is the last that a leader knows to be
+committed. Two sets of voters are *adjacent* if one legal change leads from one to the other. "On
+append" means that a configuration takes effect when it is appended.
 
 A *position* is a term and an index: the log of that term's leader, up to the index. Every log is
 one, by Log Matching. The *basis* of a position is the entry that was settled when its last change

@@ -1,4 +1,8 @@
-"""Every step of a server with a disk and configurations is a sequence of actions.
+"""Reduces a step of a Raft server with a disk and changing members to atomic *actions*.
+
+The proof of safety shows only that single actions, such as a vote or a write, preserve its
+invariants. So this module cuts an arbitrary step into *substeps*, and builds the formulas which say
+that each is a legal action, or changes nothing.
 
 This follows `spec.proof.decomposition`, with two differences. A candidacy begins together with its
 term. And the disk acts once the log has changed: the step submits its writes, and some are

@@ -1,4 +1,8 @@
-"""Consequences for the voters *in force* at `SERVER`: those by which it counts.
+"""Lemmas on the voters by which a Raft server counts, for the proof with membership changes.
+
+These are the voters *in force* at `SERVER`, an arbitrary server. A configuration takes effect
+either when it is appended or when it is applied. Two sets of voters are *adjacent* if one legal
+change leads from one to the other, so that their quorums intersect.
 
 On append, they are the last ones in its log. On apply, they are committed, and at most one change
 behind its log (`ExtendedStep.may_count`). So if that log holds the voters in force at another

@@ -1,4 +1,8 @@
-"""The meaning of the symbols of `ANY_EXTENDED_STEP` in an `ObservedStep`.
+"""Translates a concrete step with a disk and changing members into values for the proof's symbols.
+
+The rules on disks and members exist twice: in Python, on an `ObservedStep`, and as formulas on the
+symbolic step `ANY_EXTENDED_STEP`. With these values, tests evaluate the formulas on concrete steps,
+and so check that the two forms agree.
 
 It adds to `spec.proof.interpretation`. A value of the sort `Quorum` is any set of servers, and one
 of the sort `Members` is a configuration.

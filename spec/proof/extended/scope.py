@@ -1,4 +1,8 @@
-"""The statement of the extended proof in words: its clusters, and its assumptions."""
+"""Says which Raft clusters the proofs of safety cover, and what the extended proof assumes.
+
+The extended proof adds asynchronous disks and membership changes to the basic one. ``raft-ref
+prove`` reports these lists with its result, so that a user knows the limits of "proved".
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""The state of a cluster whose servers have disks and configurations, and terms to speak of it.
+"""The state of a Raft cluster with asynchronous disks and changing members, in first-order logic.
+
+The invariants of the extended proof of safety are formulas over it. So "whether" in a docstring
+here means a formula, and not a boolean. Each server numbers its writes, and a crash returns it to
+the last completed one.
 
 The parts of `ClusterState` keep their meaning, as the state in memory, with two differences. A
 message is `sent` once a step has put it out, and reaches the network only when it is `released`.

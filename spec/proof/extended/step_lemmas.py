@@ -1,4 +1,8 @@
-"""Lemmas on any step that obeys the rules, if configurations take effect on apply.
+"""Lemmas for the proof of safety, for a Raft whose configurations take effect when applied.
+
+A leader then counts by voters that may be older than the last in its log. These lemmas bound that
+lag, for any step that obeys the rules. The *effective* index is the one as of which the members are
+in force.
 
 No rule says directly that a leader's voters are at most one change behind its log. That follows by
 an induction over the steps of one server. It is so when the server is elected, and MEMBERS-ONE

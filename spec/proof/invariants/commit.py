@@ -1,4 +1,8 @@
-"""Invariants on committed and applied entries: State Machine Safety (§5.4.3).
+"""The inductive invariants from which Raft's State Machine Safety follows (§5.4.3).
+
+Each function takes a symbolic state of the cluster, and returns the formula that its docstring
+states. Solvers prove that every step preserves them all. *Ghost variables* in that state record
+history, such as how far each server has *matched* the log of each term's leader.
 
 An entry is *committed in* a term if the leader of that term committed it by counting replicas of an
 entry of the term, itself or a later one. A server's commit index may be based on an earlier term

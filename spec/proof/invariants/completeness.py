@@ -1,4 +1,8 @@
-"""Invariants on choosable entries: Leader Completeness (§5.4.3).
+"""The inductive invariants from which Raft's Leader Completeness follows (§5.4.3).
+
+Each function takes a symbolic state of the cluster, and returns the formula that its docstring
+states. Solvers prove that every step preserves them all. A server has *matched* a leader up to an
+index once a request of that leader has confirmed its log so far.
 
 They are about one term T*, one index i* and one majority Q*: constants of which nothing is assumed,
 so what is proved holds for all values. The entry at i* in the log of the leader of T* is

@@ -1,7 +1,9 @@
-"""Consequences of the invariants: they hold in every state in which all invariants hold.
+"""Facts about one state of a Raft cluster that follow from the invariants of the proof of safety.
 
-So no action has to be shown to preserve them. Each is proved from the invariants of its layer and
-the consequences before it; then it is assumed like an invariant.
+An example is that a term has at most one leader. Unlike for an invariant, nobody has to show that
+each step preserves such a *consequence*. A solver proves it from the invariants of its *layer*, its
+stage of the argument, and from the consequences before it. Later proofs then assume it like an
+invariant. An entry is *choosable* if a majority holds it from its leader, or still may.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""Invariants on logs and their replication: Log Matching (§5.3).
+"""The inductive invariants from which Raft's Log Matching follows (§5.3).
+
+Each function takes a symbolic state of the cluster, and returns the formula that its docstring
+states. Solvers prove that every step preserves them all. The state includes *ghost variables*,
+which record history, such as the log of the leader of each term.
 
 The paper argues by induction on AppendEntries. Here, the induction is in one invariant: up to each
 of its entries, every log equals the log of the leader of that entry's term.

@@ -1,4 +1,8 @@
-"""Invariants on reads by index: LinearizableReads (§8; dissertation §6.4).
+"""The inductive invariants which show that Raft's reads are linearizable (§8; dissertation §6.4).
+
+Each function takes a symbolic state of the cluster, and returns the formula that its docstring
+states. Solvers prove that every step preserves them all. A leader *confirms* a read by a majority's
+answers to a *round*, a numbered heartbeat.
 
 A read *requires* the highest index that any server had committed when it began. The leader of some
 term U committed that index, so a majority had reached U by then. A majority that confirms the read

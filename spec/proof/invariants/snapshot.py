@@ -1,7 +1,11 @@
-"""Invariants on snapshots: each stands for a prefix of what was committed (§7).
+"""The inductive invariants which show that each Raft snapshot stands for a committed prefix (§7).
 
-All other invariants are about whole logs, with the discarded entries as ghosts. These connect them
-to the base, which is all that a server keeps of those entries.
+Each function takes a symbolic state of the cluster, and returns the formula that its docstring
+states. Solvers prove that every step preserves them all.
+
+The other invariants are about *whole* logs, in which the proof keeps the entries that a snapshot
+has replaced. These connect them to the *base*, the index and term of the last such entry, which is
+all that a real server keeps.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""Evaluating formulas: with finite domains and an interpretation of symbols, a formula is Python.
+"""Evaluates a first-order formula on concrete values, by compiling it to Python.
+
+Tests use this to compare the formulas of the proof with the rules that they stand for, and
+``raft-ref prove`` to check and explain a solver's counterexample. Quantifiers range over finite
+domains, and an *interpretation* gives each symbol its value.
 
 ``and``, ``or`` and ``=>`` evaluate their second operand only if the first does not decide, as
 Python does.

@@ -1,4 +1,8 @@
-"""Many-sorted first-order logic with integer arithmetic: expressions as immutable values.
+"""The language of the proof of Raft's safety: many-sorted first-order logic with integers.
+
+An expression is an immutable tree, `Expr`, built by functions such as `And` and `ForAll`. It needs
+no solver: `smtlib` prints it for one, and `evaluation` runs it as Python. A *guard* is one of
+Raft's rules as such a formula, and an *action* is a transition of the proof's model.
 
 The connectives simplify as they build: constants are folded. So a guard that does not concern an
 action becomes `TRUE`, and adds neither a hypothesis nor an obligation.

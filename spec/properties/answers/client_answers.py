@@ -1,4 +1,9 @@
-"""The property of what clients are told about their writes (§8; dissertation §6.1)."""
+"""The property that Raft tells clients the truth about their writes (§8; dissertation §6.1).
+
+For example, a write that was reported as committed must never be lost. This class only states the
+property, and gives it the interface that checks call (`spec.property_forms.HistoryProperty`).
+`history.WriteHistory` remembers the requests, answers and commits of the run, and compares them.
+"""
 
 from __future__ import annotations
 

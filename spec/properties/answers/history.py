@@ -1,4 +1,8 @@
-"""The requests, answers and commits of a run. A step costs no more in a long run.
+"""Compares what a Raft's servers tell clients about their writes with what is later committed.
+
+This is the work behind the property `ClientAnswers`. A check passes each step of a run to
+`WriteHistory.after`, which returns a new history with the requests, answers and commits so far. A
+step costs no more in a long run. A *core* is raft-ref's own Raft, or a changed copy of it.
 
 An answer counts as wrong only if no way of matching answers, requests and entries makes it right:
 

@@ -1,4 +1,8 @@
-"""Judges the answers and state machines of a run against its committed commands.
+"""Checks the reads, answers and state machines of a key-value store against its Raft log.
+
+This serves implementations that show values, but not the log index of a read. A check passes each
+step of a run to `StoreHistory.after`, and `properties` reports what it finds. A *position* is a
+number of committed commands.
 
 The log orders the writes, so no search for a linearization is needed. A read must return the value
 at some position from the last one that a client had seen when the read began.

@@ -1,5 +1,8 @@
 """The committed commands of a run, and the states to which their prefixes lead.
 
+`history` uses these functions to check a key-value store on Raft: whatever a read returns, or a
+state machine holds, must be the result of some prefix of the committed log.
+
 A *position* is a number of committed commands. A command may be committed twice, if a client or the
 network repeats it. A state machine may ignore such a *repetition*, and must do so if it promises
 "exactly once".

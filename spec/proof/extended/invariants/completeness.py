@@ -1,4 +1,9 @@
-"""Invariants on overruled and counted entries: Leader Completeness (§5.4.3).
+"""The inductive invariants from which Leader Completeness (§5.4.3) follows, although members change
+and disks are asynchronous.
+
+Each function takes a symbolic state of a Raft cluster, and returns the formula that its docstring
+states. An entry is *counted* once its own leader has committed it by a quorum. A server has
+*matched* it once a request of that leader has confirmed its log up to the entry.
 
 An entry is *overruled* once a leader of a later term is elected without it. Until then, no server
 deletes it, except by a crash, and no server that has matched it votes for a candidate that lacks

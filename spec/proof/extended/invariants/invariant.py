@@ -1,4 +1,9 @@
-"""The type of invariants on the extended state."""
+"""The type of the invariants in the proof of Raft's safety with disks and membership changes.
+
+An invariant is a named formula that holds in every reachable state of the cluster. The other
+modules of this package define them. Each belongs to a *layer*, which limits the invariants that its
+proof may assume.
+"""
 
 from __future__ import annotations
 
