@@ -71,12 +71,12 @@ def read_upgraded(
     trace = read_records(map(upgraded, range(len(begun))), variants)
     if "unobserved" not in headers[0]:
         return replace(trace, notes=(*trace.notes, *notes))
-    claims = {server: _as_in_d06e224(each) for server, each in trace.claims.items()}
+    claims = {server: _as_in_first_release(each) for server, each in trace.claims.items()}
     return replace(trace, claims=claims, notes=(*trace.notes, _UNOBSERVED))
 
 
-def _as_in_d06e224(claims: Claims) -> Claims:
-    """That release did not ask for a line of every entry that is applied."""
+def _as_in_first_release(claims: Claims) -> Claims:
+    """Turn off APPLY-ORDER, since that release did not ask for a line of every applied entry."""
     return replace(claims, ignores_apply_order=True)
 
 
@@ -167,7 +167,9 @@ def with_note_on_claims(verdict: TraceVerdict, deadline: Deadline) -> TraceVerdi
     is_bare = not is_newer and not any(each.complete or each.is_synchronous for each in claims)
     if verdict.verdict != "conforms" or not is_bare:
         return verdict
-    implied = dict.fromkeys(trace.names, _as_in_d06e224(Claims(_IMPLIED, is_synchronous=True)))
+    implied = dict.fromkeys(
+        trace.names, _as_in_first_release(Claims(_IMPLIED, is_synchronous=True))
+    )
     violation = judge_trace(replace(trace, claims=implied), verdict.profile, deadline).violation
     if violation is None:
         return verdict

@@ -1,4 +1,7 @@
-"""Checks each server's terms and votes (§5.1, §5.2) on a wire.
+"""Checks each server's terms and votes (§5.1, §5.2) on a recording of a Raft cluster's messages.
+
+In a *one-way* protocol such as etcd's, a response is a message of its own. A *late start* means
+that the recording began while the cluster was already running.
 
 It reports a server that votes twice in a term, accepts a request of a past term, or returns to an
 earlier term after a restart. It passes each new leader to `VoteTally`, which checks its quorum.

@@ -1,4 +1,6 @@
-"""Reads a wire from a file, and checks it.
+"""Reads a *wire*, a recording of a Raft cluster's messages, from a file, and checks it.
+
+This is where ``raft-ref wire`` begins. `format` defines the records, and `verdict` runs the checks.
 
 Each record is a JSON object whose field ``e`` names an event. Other lines, such as an application's
 log output, are skipped; but an object with neither ``e`` nor a logger's field makes the verdict

@@ -145,7 +145,8 @@ class EntryTree:
         Logs with the terms 1 1 2 and 1 1 3 share (2, 1). The result has `NO_TERM` if they share no
         entry, and is None if the tree cannot tell.
         """
-        (index, term), run_term = position, NO_TERM
+        index, term = position
+        run_term = NO_TERM
         if term == NO_TERM:
             return None
         for high, run_term, _ in self._run_ends(leader_term):
@@ -246,7 +247,8 @@ class EntryTree:
     ) -> int:
         """Add a range of entries, given by their item numbers in the recording, and return the last
         term. An item number plus ``offset`` is a log index."""
-        (number, high), key = run, (request.term, offset)
+        number, high = run
+        key = (request.term, offset)
         seen_low, seen_high = self._checked.get(key, (0, -1))
         while number <= high:
             entry = self._wire.entries.entry(number, request.line)

@@ -1,4 +1,4 @@
-"""Parses a wire into the events that the checks replay.
+"""Parses a *wire*, a recording of a Raft cluster's messages, into events for the checks to replay.
 
 `WireRecording` makes this first pass on construction, with one method for each type of record. It
 validates the records, links the ``send``, ``deliver``, ``handled`` and ``return`` of each call by

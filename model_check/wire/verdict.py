@@ -1,4 +1,4 @@
-"""Checks a wire, and builds the verdict.
+"""Checks a *wire*, a recording of a Raft cluster's messages, and builds the verdict on it.
 
 `WireRecording` parses the records, and `AllChecks` finds violations. This module keeps the
 violations that are proved, and quotes their evidence. If messages were not understood or are

@@ -49,7 +49,7 @@ class HardState(Struct, frozen=True):
 
 
 class EtcdMessage(Struct, frozen=True, rename={"source": "from", "log_term": "logTerm"}):
-    """A message."""
+    """The fields of a ``raftpb.Message`` that etcd logs. ``entries`` is only their number."""
 
     type: str
     term: Natural
@@ -79,13 +79,13 @@ class ConfChange(Struct, frozen=True):
 
 
 class Details(Struct, frozen=True):
-    """Details of an event."""
+    """The field ``prop`` of an event, of which only the membership change is needed."""
 
     cc: ConfChange = ConfChange()
 
 
 class EtcdEvent(Struct, frozen=True):
-    """An event."""
+    """Something that one server does or receives, with its state at that moment."""
 
     name: str
     nid: str
