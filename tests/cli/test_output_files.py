@@ -30,7 +30,7 @@ EARLIER = '{"schema_version": 1, "command": "trace"}'
 
 NOT_THROUGH_THE_WRITER = {
     "only read": "--config --departure --fields --password --project --replay --source "
-    "--trace --wire --check paths",
+    "--trace --vectors --wire paths",
     "only read, as an argument": "path directory",
     "refused unless new or empty, or the command's own store": "--dir --keep --checkpoint --resume",
     "extended only if it can be read as one": "--baseline",
