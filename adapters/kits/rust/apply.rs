@@ -1,8 +1,13 @@
-//! Simulates the thread that applies committed entries and snapshots to a server's state machine.
+//! Simulates the thread that applies the committed entries of a Raft library under test, and the
+//! snapshots of its state machine.
 //!
-//! The library hands them to its `Host`, which queues them. raft-ref, the checker, decides when the
-//! thread takes a turn, so other events and crashes can come first. The machine keeps no commands,
-//! since raft-ref checks them as they are applied.
+//! The adapter queues work with `Host::apply` and `Host::restore`. The work can wait until the
+//! checker raft-ref gives the thread a turn, so applying can lag behind the commit, as in a real
+//! application. The machine keeps no commands, since raft-ref checks them as they are applied.
+//!
+//! `Host` is the adapter's handle to one server's simulated environment, `World` is the state
+//! behind that handle, and `Server` passes raft-ref's events to the *node*, which wraps the
+//! library.
 
 use crate::disk::Save;
 use crate::protocol::Applied;
@@ -51,7 +56,12 @@ impl<N: Node> Host<N> {
             }
         }
         let next_entry = || self.world().tasks.front_mut()?.entries.pop_front();
-        while next_entry().is_some_and(|entry| !self.apply_entry(node.as_deref_mut(), &entry)) {}
+        while let Some(entry) = next_entry() {
+            let has_changed_members = self.apply_entry(node.as_deref_mut(), &entry);
+            if has_changed_members {
+                break;
+            }
+        }
         let world = &mut *self.world();
         if let Some(task) = world.tasks.front_mut().filter(|task| task.entries.is_empty()) {
             world.callbacks.extend(task.callbacks.drain(..));
@@ -118,8 +128,10 @@ impl<N: Node> World<N> {
         self.is_starting && self.setup.library.durable_machine && self.out.applied.is_empty()
     }
 
+    /// Moves the state machine to `next`, and notes if that removes a server that must then stop.
     pub fn advance_machine(&mut self, next: Snapshot) {
-        let (id, stops) = (self.setup.id, self.setup.features.stops_when_removed);
+        let id = self.setup.id;
+        let stops = self.setup.features.stops_when_removed;
         self.lasting.is_removed |= stops && self.machine.members.has(id) && !next.members.has(id);
         self.machine = next;
     }
@@ -143,15 +155,17 @@ impl<N: Node> World<N> {
 
     /// Returns a snapshot of the state machine, if the log can be compacted up to `index` with it.
     fn snapshot_for(&self, index: u64) -> Option<Snapshot> {
-        let (machine, base, stored) =
-            (&self.machine, self.saved.base().index, self.saved.snapshot.index);
+        let machine = &self.machine;
+        let base = self.saved.base().index;
+        let stored = self.saved.snapshot.index;
         let is_new = index > base || machine.index > stored;
         let fits = base <= index && index.max(stored) <= machine.index;
         (is_new && fits && self.saved.holds(machine.last()))
             .then(|| Snapshot::new(machine.index, machine.term, machine.members.clone()))
     }
 
-    /// Counts a read of the log, and compacts the log if a race is due.
+    /// Counts a read of the log. If raft-ref has scheduled a compaction for this read, compacts the
+    /// log, as another thread of the application could.
     pub fn race(&mut self) {
         // The library may not know yet what this event has applied.
         let is_known = self.out.applied.is_empty() && self.out.restored.is_none();

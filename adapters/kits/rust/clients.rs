@@ -1,14 +1,16 @@
-//! Passes the requests of clients and operators to the library under test: commands, reads and
-//! changes of members.
+//! Plays the clients and the operator of a Raft library under test.
 //!
-//! Each arrives as an event from the checker raft-ref. This module remembers which clients wait, so
-//! that it can report their answers once their entries are applied.
+//! The checker raft-ref sends commands, reads and changes of members as events. This module passes
+//! them to the *node*, the adapter's wrapper around the library, by the functions that the adapter
+//! has listed in its `Library`. It remembers which client waits for which entry, and puts the
+//! answers into `World::out`, the outputs that raft-ref gets at the end of the event.
 
 use crate::server::Server;
 use crate::world::World;
 use crate::{Answer, Change, Entry, Id, Members, Node, Position, Proposal, Role, Suffrage};
 
-/// The difference between the ids of a server's reads. The remainder is the server.
+/// The difference between the ids of a server's reads. The remainder is the server: the third read
+/// at server 2 has the id 302.
 pub const READ_ID_STEP: u64 = 100;
 
 /// A client that waits at a leader for a command of that term.
@@ -40,8 +42,10 @@ impl<N: Node> World<N> {
 }
 
 impl<N: Node> Server<N> {
+    /// Submits a command. At a leader, a client then waits for the next entry of the log.
     pub fn propose(&mut self, command: String) {
-        let (status, last) = (self.status(), self.log().last_index());
+        let status = self.status();
+        let last = self.log().last_index();
         let is_taken = self.act(|node| node.propose(command.clone().into()));
         let mut world = self.world();
         if !is_taken {
@@ -69,6 +73,7 @@ impl<N: Node> Server<N> {
         }
     }
 
+    /// Submits the oldest read again under its id, if the library has not confirmed it.
     pub fn retry_read(&mut self) {
         let oldest = self.world().reads.retryable();
         if let Some(id) = oldest.filter(|_| self.takes_reads()) {
@@ -89,7 +94,8 @@ impl<N: Node> Server<N> {
     /// configuration in its log.
     pub fn change(&mut self, wanted: &Members) {
         let log = self.log();
-        let (old, is_joint) = (log.last_members(), !wanted.outgoing.is_empty());
+        let old = log.last_members();
+        let is_joint = !wanted.outgoing.is_empty();
         match (&old.changes_to(wanted)[..], self.library().joint) {
             _ if !self.leads() => {}
             ([], Some((_, leave))) if !is_joint => self.act(leave),

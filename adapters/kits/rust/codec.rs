@@ -1,5 +1,9 @@
-//! Encodes a library's messages as text. The checker raft-ref acts as the network, and holds that
-//! text until it delivers the message. Equal messages must have equal texts, so that runs repeat.
+//! Turns the messages of a Raft library under test into text, and back.
+//!
+//! The checker raft-ref acts as the network. It holds each message in flight as a text, and
+//! compares those texts, so equal messages must have equal encodings. An adapter can implement
+//! `Node::encode` and `Node::decode` with the JSON functions. The kit sends the bytes in
+//! hexadecimal.
 
 use crate::protocol::adapter_error;
 use serde::{de::DeserializeOwned, Serialize};

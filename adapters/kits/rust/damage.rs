@@ -1,8 +1,9 @@
-//! Simulates log records and snapshots that cannot be read after a crash: a write that was torn, or
-//! a synced record that has gone bad.
+//! Simulates a torn or corrupt record on a server's disk, which the Raft library under test finds
+//! when it restarts.
 //!
-//! The library finds the damage in `Disk::damage` when it starts. An adapter asks for these faults
-//! with `Library::disk_faults`.
+//! The checker raft-ref causes such damage at a crash, but only if the adapter lists
+//! `DiskFault::TornRecords` or `DiskFault::BadRecords`. `World` is the server's simulated
+//! environment, and `Host` is the adapter's handle to it.
 
 use crate::disk::Save;
 use crate::world::World;
@@ -64,7 +65,8 @@ impl<N: Node> World<N> {
         }
     }
 
-    /// Makes a durable record unreadable, unless the server belongs to the healthy majority.
+    /// Makes a durable record unreadable, unless the server belongs to the healthy majority. Only
+    /// ids below half the number of voters are damaged, such as 1 and 2 of five.
     fn damage(&mut self, damage: Damage) {
         let (disk, voters) = (&mut self.durable, &self.setup.voters);
         let is_hidden = disk.damage.is_some_and(|earlier| earlier.index <= damage.index);

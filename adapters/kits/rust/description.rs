@@ -1,7 +1,8 @@
-//! The types in which an adapter describes its library's state, messages and entries.
+//! The types in which an adapter describes its Raft library to the checker raft-ref.
 //!
-//! They use the terms of the Raft paper, whatever the library calls them. The checker raft-ref sees
-//! only these descriptions, and compares them with the rules of Raft.
+//! raft-ref knows no library's own types. It checks states, messages and log entries in the terms
+//! of the Raft paper. So the adapter translates: `Node::status` returns a [`Status`],
+//! `Node::describe_message` a [`Message`], and `Node::describe_entry` an [`Entry`].
 
 use crate::{protocol, Id, Members, Position, Role};
 

@@ -1,7 +1,8 @@
-//! The content of a server's simulated disk at one moment: its term, vote, log and snapshot.
+//! The content of a server's simulated disk at one moment: term, vote, log and snapshot.
 //!
-//! A server has two such values: what the library has saved, which it reads back, and what is
-//! durable, which a crash leaves. A `Save` is one change of either.
+//! The kit keeps two such values for each server of the Raft library under test: what the library
+//! has saved, which the adapter reads by `Host::disk`, and what is durable, which a crash leaves.
+//! Both change by a [`Save`]. The *base* of a log is the last entry that compaction has discarded.
 
 use crate::log_view::{Describe, LogView};
 use crate::{Damage, Id, Members, Position, Snapshot, Store};
@@ -27,7 +28,8 @@ pub struct Disk<E> {
     pub(crate) view: LogView,
 }
 
-/// The part of a disk that raft-ref sees.
+/// The part of a disk that the checker raft-ref sees. Each outstanding write has one, which shows
+/// what a crash after that write would leave.
 #[derive(Clone)]
 pub(crate) struct Stage {
     pub term: u64,
@@ -35,7 +37,7 @@ pub(crate) struct Stage {
     pub log: LogView,
 }
 
-/// A change of one store.
+/// A change of one store, which is a file or a table of the disk.
 pub(crate) enum Save<E> {
     State {
         term: u64,
@@ -116,6 +118,7 @@ impl<E: Clone> Disk<E> {
         &self.entries[self.count_up_to(before.min(last))..self.count_up_to(last)]
     }
 
+    /// Returns the number of stored entries up to `index`.
     fn count_up_to(&self, index: u64) -> usize {
         index.min(self.last_index()).saturating_sub(self.base().index) as usize
     }

@@ -1,8 +1,12 @@
-//! The events by which the checker raft-ref causes the faults of a simulated disk.
+//! Declares and carries out the events by which the checker raft-ref causes the faults of a disk.
 //!
-//! One kind makes later calls fail, or the disk work again. The other restarts the server, and
-//! chooses what the crash leaves. The adapter protocol reserves their names; see "Disk faults" in
-//! `raft-ref adapter protocol`.
+//! An adapter lists the faults that its library's storage can have in `Library::disk_faults`, and
+//! gets only the events for those. Names that begin with `raft.` are reserved: the adapter protocol
+//! defines their meaning. An event either changes the disk's *health*, which says which later calls
+//! fail, or crashes the server and changes what the crash leaves.
+//!
+//! Most events may come at any time. A `listed_only` event comes only when the server lists it: as
+//! *offered* if it may happen now, or as *due* if it must happen eventually.
 
 use crate::errors::{Access, Effect};
 use crate::protocol::{CustomEvent, ListedEvent};
@@ -23,14 +27,18 @@ pub enum DiskEvent {
     CompleteWrite,
 }
 
+/// A change in which writes, syncs or reads fail.
 #[derive(Clone, Copy)]
 pub enum HealthChange {
     FailsOnce(Access),
+    /// Every such call fails until `Recovers`.
     FailsLong(Access),
+    /// Every write fails for the rest of the run.
     FailsForGood,
     Recovers,
 }
 
+/// What a crash does to the disk, besides losing the writes that are not durable.
 #[derive(Clone, Copy)]
 pub enum Crash {
     Clean,
@@ -92,6 +100,8 @@ pub fn declared<N: Node>(library: &Library<N>) -> Vec<(CustomEvent, DiskEvent)> 
 }
 
 impl<N: Node> World<N> {
+    /// Applies a change. For `FailsOnce`, the argument says how many calls succeed first. That of a
+    /// write or a sync also selects the effect of the failing call: it is `3 * successes + effect`.
     pub fn change_health(&mut self, change: HealthChange, argument: u64) {
         let health = &mut self.lasting.health;
         match change {
@@ -110,6 +120,7 @@ impl<N: Node> World<N> {
         }
     }
 
+    /// Changes the durable state to what this kind of crash leaves.
     pub fn prepare_crash(&mut self, crash: Crash, argument: u64) {
         match crash {
             Crash::Clean => {}

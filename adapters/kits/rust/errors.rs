@@ -1,8 +1,9 @@
-//! Makes the writes, syncs and reads of a simulated disk return errors.
+//! Injects errors into the writes, syncs and reads of a server's simulated disk.
 //!
-//! An event of the checker raft-ref says which call is to fail, and how much of it takes effect all
-//! the same. The library meets the error in `Host::try_write`, `Host::try_sync` or
-//! `Host::try_read`. `stop` has what happens to the server afterwards.
+//! An adapter whose Raft library can handle such errors uses the `try_` methods of its [`Host`],
+//! the handle to the server's simulated environment (`World`). The checker raft-ref chooses which
+//! call fails: one of its events *arms* a [`Fault`], which lets some calls succeed and then strikes
+//! once, or makes every call fail for a while.
 
 use crate::protocol::adapter_error;
 use crate::stores::{set_of, Stores};
@@ -62,6 +63,7 @@ pub enum Access {
 pub struct Fault {
     /// The number of calls that succeed before one fails, and the effect of that one.
     pub armed: Option<(u64, Effect)>,
+    /// Whether every call fails until the disk recovers.
     pub is_long: bool,
 }
 

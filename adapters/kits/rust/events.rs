@@ -1,8 +1,12 @@
-//! Declares and runs the custom events of a server: the calls and faults for which the checker
-//! raft-ref has no standard event, such as a forced campaign.
+//! Declares and carries out the kit's custom events.
 //!
-//! raft-ref chooses among them in its searches, as it does among timeouts and messages. Saved runs
-//! contain their names, so do not rename them.
+//! The checker raft-ref drives a server one event at a time. Timeouts, messages and restarts are
+//! standard events. Any other call or fault, such as "the application asks for an election", must
+//! be declared by the adapter. The kit declares those for which the adapter's `Library` has a
+//! function. Saved runs contain their names.
+//!
+//! An event that is `like` a standard event is checked as that event. One that `arms` prepares a
+//! later fault. A `listed_only` event comes only when the server lists it as due or offered.
 
 use crate::disk_events::DiskEvent;
 use crate::protocol::{adapter_error, CustomEvent, Event, ListedEvent};
@@ -98,6 +102,7 @@ pub fn declarations<N: Node>(setup: &Setup<N>) -> Vec<CustomEvent> {
 }
 
 impl<N: Node> Server<N> {
+    /// Carries out a custom event. `like` has the data of the standard event that it resembles.
     pub fn run_custom(&mut self, name: &str, argument: u64, like: Option<Event>) {
         let library = self.library();
         if let Some(call) = library.calls.iter().find(|call| call.event.name == name) {

@@ -1,5 +1,7 @@
-//! Hashes a server's state, so that the checker raft-ref recognizes a state that it has explored
-//! before. The protocol adds all that `State` shows.
+//! Hashes a server, so that the checker raft-ref recognizes a state that it has explored before.
+//!
+//! The hash covers the library's node and its `World`: the simulated disk, apply thread and
+//! clients. It omits what the server reports anyway, such as its log, since the protocol adds that.
 //!
 //! Without `Library::fingerprint`, the library's private state is missing. The adapter then
 //! declares `partial_fingerprints`, and raft-ref never takes one state for another.

@@ -1,9 +1,10 @@
-//! The interface through which a Raft library under test uses its simulated disk, network and state
-//! machine.
+//! [`Host`] is the storage, the network and the state machine of one server of a Raft library under
+//! test.
 //!
-//! An adapter's `Node` gets a `Host` when it starts, and calls it wherever the library saves, sends
-//! or applies. The `World` behind it queues that work, and the checker raft-ref decides when each
-//! part happens.
+//! An adapter's [`Node`] wraps the library, and gets a host in `Node::start`. Whenever the library
+//! wants to save, send or apply, the node calls the host. Nothing real happens: the host queues the
+//! work, and the checker raft-ref decides when each write completes, each message arrives and each
+//! entry is applied.
 
 use crate::apply::Task;
 use crate::disk::Save;
@@ -18,7 +19,7 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::{fmt, mem};
 
-/// The world of one server. Call it in the most daring order that the library's documentation
+/// The world of one server. Call it with as few waits as the library's documentation
 /// allows: each wait that you add hides the bugs that it prevents.
 ///
 /// Each save is a write of its own. Writes become durable at any later time, so a crash can come
@@ -143,7 +144,8 @@ impl<N: Node> Host<N> {
     /// storage, or brings it.
     pub fn atomically<T>(&self, saves: impl FnOnce() -> T) -> T {
         let was_atomic = mem::replace(&mut self.world().is_atomic, true);
-        let (result, mut world) = (saves(), self.world());
+        let result = saves();
+        let mut world = self.world();
         world.is_atomic = was_atomic;
         world.is_write_open &= world.joins_writes();
         result
@@ -153,7 +155,8 @@ impl<N: Node> Host<N> {
     /// wait for the writes, and so does the next event. A crash meanwhile loses the messages.
     pub fn sync(&self) {
         let mut world = self.world();
-        (world.blocking, world.has_synced) = (world.close_write(), true);
+        world.blocking = world.close_write();
+        world.has_synced = true;
     }
 
     /// Sends messages now. A message to the server itself is never lost.
@@ -177,7 +180,8 @@ impl<N: Node> Host<N> {
     /// `sync`, that may take time even if nothing is written.
     pub fn after_save(&self, done: impl FnOnce(&mut N) + Send + 'static) {
         let mut world = self.world();
-        if world.close_write() == 0 && self.setup.calls_back_late && !world.has_synced {
+        let is_idle = world.close_write() == 0;
+        if is_idle && self.setup.calls_back_late && !world.has_synced {
             world.begin_write(false);
         }
         let writes = world.close_write();
@@ -186,7 +190,8 @@ impl<N: Node> Host<N> {
 
     /// Passes committed entries, including no-ops and changes, to the apply thread, which may lag.
     pub fn apply(&self, entries: impl IntoIterator<Item = N::Entry>) {
-        let (entries, mut world) = (Vec::from_iter(entries), self.world());
+        let entries = Vec::from_iter(entries);
+        let mut world = self.world();
         if let Some(last) = last_of::<N>(&entries) {
             world.reveal(0, last.index);
             let after_sync = if world.blocking > 0 { last.index } else { 0 };
@@ -230,7 +235,8 @@ impl<N: Node> Host<N> {
 
     /// Calls `done` once the apply thread has done its work so far.
     pub fn after_apply(&self, done: impl FnOnce(&mut N) + Send + 'static) {
-        let (callback, mut world) = (Callback::Closure(Box::new(done)), self.world());
+        let callback = Callback::Closure(Box::new(done));
+        let mut world = self.world();
         match world.tasks.back_mut() {
             Some(task) => task.callbacks.push(callback),
             None => world.callbacks.push_back(callback),

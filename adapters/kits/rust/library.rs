@@ -1,4 +1,8 @@
-//! The optional functions and the features of a library.
+//! The types by which an adapter tells the kit what its Raft library can do.
+//!
+//! The trait `Node` has only what every Raft needs. [`Library`] adds the optional functions, such
+//! as snapshots or reads, and [`Features`] the behaviour that no function shows, such as pre-votes.
+//! From both, the kit tells the checker raft-ref which events to send and which rules apply.
 
 use crate::protocol::CustomEvent;
 use crate::{Change, DiskFault, Id, Members, Node, Position, Promise, Snapshot};

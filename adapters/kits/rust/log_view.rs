@@ -1,7 +1,8 @@
-//! A copy of a server's log in the form that is reported to the checker raft-ref, without the
-//! library's own entry type.
+//! A copy of a server's log in the form that the checker raft-ref reads.
 //!
-//! The kit keeps one for each write that is not durable yet, so copies must be cheap.
+//! A server reports its whole log after every event, and again for each outstanding write. So the
+//! copy is cheap to clone, and stores similar consecutive entries as one *run*. Its *base* is the
+//! last entry that compaction has discarded. It holds the members as of that entry, too.
 
 use crate::protocol::{adapter_error, Log, Stored};
 use crate::{Entry, Id, Members, Position};

@@ -1,9 +1,13 @@
-//! The simulated transport: it takes the messages that a library sends, and reports them to the
-//! checker raft-ref, which acts as the network.
+//! The network of one server of a Raft library under test.
 //!
-//! raft-ref gets each message as a description, which it checks, and as a payload, which it hands
-//! back on delivery. A message that the library sends after a sync waits until that sync is
-//! complete.
+//! Nothing is really sent. The checker raft-ref gets each message twice: as a description in the
+//! paper's terms, which it checks, and as an opaque payload, which it hands back if it decides to
+//! deliver the message. A message that must follow a write waits with that write until it is
+//! durable.
+//!
+//! A payload is `round:learners:bytes`, such as `2:0:7b7d`. It has the round (see [`Rounds`]), a
+//! bit for each server that is known to have joined as a learner, and the library's encoding in
+//! hex.
 
 use crate::clients::READ_ID_STEP;
 use crate::description::Variant;
@@ -53,6 +57,7 @@ impl Rounds {
         }
     }
 
+    /// Returns the round that a message carries, or 0.
     fn of<E>(&self, message: &Message<E>) -> u64 {
         match &message.kind {
             _ if message.term != self.term => 0,
@@ -266,6 +271,7 @@ impl<N: Node> Server<N> {
         }
     }
 
+    /// Begins a round for a new read. A non-leader only notes that it has had a read.
     pub fn begin_round(&self) {
         let leads = self.leads();
         let begun = &mut self.world().rounds.begun;

@@ -1,7 +1,7 @@
-//! Tracks the linearizable reads (ReadIndex) that wait at a server.
+//! Tracks the linearizable reads of one server of a Raft library under test (dissertation §6.4).
 //!
-//! A read waits until the library confirms it with an index, and then until the state machine has
-//! applied that index. `clients` begins the reads.
+//! A read first waits for the library to confirm its read index, and then until the state machine
+//! has applied that index. Only then is it reported to the checker raft-ref as answered.
 
 use crate::protocol::AnsweredRead;
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,7 +1,10 @@
-//! The saves of a node: how each changes what the node reads, and which writes it becomes.
+//! Turns the storage calls of a Raft library under test into writes of a simulated disk.
 //!
-//! A save takes effect twice. It changes `saved` at once, so that the node reads what it has
-//! written. It changes `durable` only when its write leaves the queue; see `writes`.
+//! A *save* is one such call, such as `Host::save_entries`. A *write* is a group of saves that
+//! become durable together, when the checker raft-ref says so. So a save takes effect twice on the
+//! server's `World`, its simulated environment. It changes `saved` at once, so that the library
+//! reads what it has written. It changes `durable` only when its write leaves the queue; see
+//! `writes`.
 
 use crate::disk::Save;
 use crate::errors::Effect;

@@ -1,8 +1,13 @@
-//! One server of the cluster under test: a library's `Node` with its simulated disk and network.
+//! One server of a Raft library under test, as the checker raft-ref sees it.
 //!
-//! The checker raft-ref sends it one event at a time, such as a timeout, a message or a restart. It
-//! passes the event to the node, lets the resulting work run, and answers with the outputs and the
-//! new state.
+//! raft-ref sends one event at a time, such as a timeout, a message or a restart. `handle` carries
+//! it out on the *node*, the adapter's wrapper around the library. `settle` then does all work that
+//! follows, except the writes and applies that wait for events of their own. Finally `state`
+//! reports the result. A crash drops the node and its `World`, the simulated environment, and keeps
+//! only the durable disk and `Lasting`.
+//!
+//! The *origin* is the index and term at which a cluster begins: zeros, or those of a snapshot, so
+//! that runs can test large numbers.
 
 use crate::disk_events::DiskEvent;
 use crate::protocol::{self, About, DiskHealth, Effects, Event, Init, State};
@@ -95,12 +100,14 @@ impl<N: Node> protocol::Server for Server<N> {
     }
 
     fn state(&self) -> State {
-        let (Memory { status, log, members }, library) = (self.memory(), self.library());
+        let Memory { status, log, members } = self.memory();
+        let library = self.library();
         let node = self.node.as_ref();
         let transferee = library.transferee.and_then(|transferee| transferee(node?));
         let members =
             library.members.map(|_| members.unwrap_or_else(|| self.host.machine().members));
-        let (backlog, flushed) = (self.backlog(), self.flushed_log());
+        let backlog = self.backlog();
+        let flushed = self.flushed_log();
         let world = self.world();
         let disk = world.setup.shows_disk().then(|| world.report_disk(status, &flushed));
         State {
@@ -250,6 +257,7 @@ impl<N: Node> Server<N> {
         self.act_racing(self.features().concurrent_compaction, action)
     }
 
+    /// Lets the node act, and says whether a compaction may come between its reads of the log.
     pub fn act_racing<T>(&mut self, may_race: bool, action: impl FnOnce(&mut N) -> T) -> T {
         let is_watched = may_race || self.library().can_stop();
         let set_acting = |is_acting| {
@@ -299,7 +307,8 @@ impl<N: Node> Server<N> {
         world.out.election_timer = "unknown";
         world.recovery.commit_at_crash = commit;
         // raft-ref takes the base of the log for the state machine, unless it is told otherwise.
-        let (held, library) = (world.machine.index, self.library());
+        let held = world.machine.index;
+        let library = self.library();
         let is_apart = !library.disk_faults.is_empty() && held != world.durable.base().index;
         world.recovery.resumed_at = (library.durable_machine || is_apart).then_some(held);
         drop(world);
@@ -387,7 +396,8 @@ impl<N: Node> Server<N> {
 
     /// Completes the oldest write. A node without a write waits for its apply thread instead.
     fn persist(&mut self) {
-        if !self.world().complete_write() {
+        let had_write = self.world().complete_write();
+        if !had_write {
             let host = self.host.clone();
             self.act(|node| host.wait_for_apply(node));
             (0..self.backlog()).for_each(|_| self.take_apply_turn());
@@ -412,10 +422,12 @@ impl<N: Node> Server<N> {
 
     /// Does the most urgent work of `settle`, and returns whether there was any.
     fn work_once(&mut self) -> bool {
-        let (id, has_slow_disk) = (self.host.id(), self.host.setup.has_slow_disk);
+        let id = self.host.id();
+        let has_slow_disk = self.host.setup.has_slow_disk;
         let mut world = self.world();
         let callback = world.callbacks.pop_front();
-        if callback.is_none() && !has_slow_disk && world.complete_write() {
+        if callback.is_none() && !has_slow_disk && !world.writes.is_empty() {
+            world.complete_write();
             return true;
         }
         // Beside the library's own queue, a task waits only until the node is free.
@@ -439,7 +451,8 @@ impl<N: Node> Server<N> {
             let world = self.world();
             (work(&world), world.recovery.errors)
         };
-        let (has_work, world) = (self.act(flush), self.world());
+        let has_work = self.act(flush);
+        let world = self.world();
         // After an error, it may put off its retry.
         has_work || work(&world) != before && world.recovery.errors == errors
     }
@@ -447,8 +460,8 @@ impl<N: Node> Server<N> {
     /// Ends a wait that must not outlast the event, and returns whether there was one.
     fn end_wait(&mut self) -> bool {
         let world = self.world();
-        let (has_writes, is_full) =
-            (!world.writes.is_empty(), world.unflushed.len() > MAX_UNFLUSHED);
+        let has_writes = !world.writes.is_empty();
+        let is_full = world.unflushed.len() > MAX_UNFLUSHED;
         let is_unseen = !world.setup.has_slow_disk && world.awaits_apply(); // no disk shows it
         drop(world);
         if has_writes && is_full {
@@ -473,7 +486,8 @@ impl<N: Node> Server<N> {
         let world = &mut *self.world();
         world.is_write_open = false;
         world.has_synced = false;
-        (world.is_first_event, world.recovery.errors) = (false, 0);
+        world.is_first_event = false;
+        world.recovery.errors = 0;
         let may_be_ahead = !world.writes.is_empty() || world.recovery.has_error;
         world.has_revealed_term &= may_be_ahead;
         world.has_revealed_commit &= may_be_ahead;

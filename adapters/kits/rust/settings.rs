@@ -1,14 +1,15 @@
-//! Lets an adapter declare the settings of its library, such as `check_quorum`, with the values to
-//! try.
+//! Lets an adapter declare the configurations in which its Raft library is to be tested.
 //!
-//! The checker raft-ref draws them anew for each run, and a finding names those that it needs.
+//! A *setting* is a field of the library's configuration, or a choice of the application. The
+//! adapter declares each with its possible values in `Node::configure`. The checker raft-ref draws
+//! values anew for each run, and names them in its findings. The user can pin one with `--option`.
 
 use crate::protocol::{self, Init, PerServer};
 use crate::Id;
 use std::collections::{BTreeMap, BTreeSet};
 use std::{fmt::Display, str::FromStr};
 
-/// The option of runs with bursts.
+/// The option that selects the `wide` values, in runs that propose thousands of commands at once.
 pub(crate) const WIDE_LIMITS: &str = "wide_limits";
 
 /// Declares settings, and gives their values at one server.

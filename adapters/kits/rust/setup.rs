@@ -1,8 +1,9 @@
-//! Answers the checker's first request, `init`, in which an adapter declares what its library can
-//! do.
+//! Answers `init`, the first request of the checker raft-ref to an adapter.
 //!
-//! The features, events and state fields follow from the functions that the adapter has given to
-//! its `Library`. Combinations that cannot work are refused here, before any run.
+//! The request names the servers and the values of the settings. The answer (`About`) declares what
+//! the Raft library under test can do: its *features*, which select the rules to check, and its
+//! *reports*, the optional events and fields of the adapter protocol that it supports. Both follow
+//! from the adapter's `Library` and `Features`. Combinations that cannot work are refused here.
 
 use crate::disk_events::{self, DiskEvent};
 use crate::messages::{FORWARDED, TERMLESS_HEARTBEAT};
@@ -22,11 +23,17 @@ pub struct Setup<N: Node> {
     pub library: Library<N>,
     pub features: Features,
     pub disk_events: Vec<(CustomEvent, DiskEvent)>,
+    /// Whether other servers use pre-votes, but this one does not.
     pub skips_pre_vote: bool,
+    /// Whether a write waits for raft-ref's event `persist`, so that a crash can come before it.
     pub has_slow_disk: bool,
+    /// Whether each save of an event is a write of its own.
     pub splits_writes: bool,
+    /// Whether the apply thread waits for raft-ref's event `apply_turn`.
     pub has_slow_apply: bool,
+    /// Whether the library's work of several events gathers in one write.
     pub flushes_late: bool,
+    /// Whether `Host::after_save` waits even if nothing is being written.
     pub calls_back_late: bool,
 }
 
@@ -35,8 +42,10 @@ pub type Cluster<N> = Vec<(Arc<Setup<N>>, Rc<<N as Node>::Config>)>;
 
 /// Answers the request `init`.
 pub fn configure<N: Node>(init: &mut Init) -> Result<(About, Cluster<N>), String> {
-    let (ids, voters) = (init.nodes.clone(), init.voters());
-    let (mut settings, mut servers) = (Settings::new(init), Vec::new());
+    let ids = init.nodes.clone();
+    let voters = init.voters();
+    let mut settings = Settings::new(init);
+    let mut servers = Vec::new();
     for id in ids {
         settings.id = id;
         let (config, features) = N::configure(&mut settings);

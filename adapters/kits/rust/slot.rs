@@ -1,4 +1,7 @@
-//! A place for a library whose methods take `self` by value.
+//! A helper for the adapter of a Raft library whose methods take `self` by value.
+//!
+//! The kit calls an adapter's `Node` through `&mut self`, out of which the library's value cannot
+//! be moved. Kept in a [`Slot`], it can.
 
 use std::ops::{Deref, DerefMut};
 

@@ -1,8 +1,9 @@
-//! Handles a server after an error of its simulated disk, and its deliberate stop.
+//! Handles a server of a Raft library under test whose simulated disk has returned an error.
 //!
-//! After a failed write, the library's memory and the disk may differ for good, so this module
-//! tracks what the checker raft-ref is to see of each. A library may stop on such an error. That is
-//! no crash, and the server restarts once its disk works.
+//! The library may then *stop* on purpose, by `Host::stop` or a panic. The checker raft-ref accepts
+//! that, while any other panic is a bug. The kit drops the *node*, the adapter's wrapper around the
+//! library, and shows its last state until a restart. If the library goes on instead, its memory
+//! may differ from its disk, so the kit reads the log from the node.
 
 use crate::errors::Attempt;
 use crate::parts::LogView;
@@ -41,6 +42,7 @@ pub struct Recovery {
     pub stopped: Option<Memory>,
     /// Why the server stops in this event.
     pub reason: Option<String>,
+    /// Whether the server has stopped at its start because of damage, so that no new start is due.
     pub has_refused_start: bool,
     /// The commit index that a failed start shows, so that the next start may recover it.
     pub commit_at_crash: u64,
@@ -56,7 +58,8 @@ impl<N: Node> Host<N> {
     /// has the same effect.
     pub fn stop(&self, reason: impl Display) -> ! {
         self.require_faults("stop");
-        let (reason, mut world) = (reason.to_string(), self.world());
+        let reason = reason.to_string();
+        let mut world = self.world();
         let may_stop = world.may_stop() || !world.is_first_event;
         assert!(may_stop, "the server refuses to start from a healthy disk: {reason}");
         (world.recovery.has_error, world.recovery.reason) = (true, Some(reason));

@@ -1,8 +1,9 @@
-//! Simulates a disk with separate files or tables (stores) for the vote, the log and the snapshot.
+//! Lets the writes of a simulated disk become durable out of order, or get lost in a failed sync.
 //!
-//! Writes to one store become durable in order, but writes to different stores may overtake each
-//! other unless a sync or a barrier orders them. So a crash can keep a later write, and lose an
-//! earlier one.
+//! A Raft library that keeps its term in one file and its log in another cannot rely on their order
+//! at a crash, unless it syncs in between. So each write belongs to [`Store`]s, and only writes
+//! that share a store keep their order. The methods here rearrange `World::writes`, a server's
+//! queue of outstanding writes, oldest first. A sync waits for the first `blocking` of them.
 
 use crate::errors::Effect;
 use crate::world::World;

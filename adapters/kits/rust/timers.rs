@@ -1,7 +1,8 @@
-//! Fires the timers of a library under test.
+//! Fires the timers of a Raft library under test.
 //!
-//! There is no clock. The checker raft-ref decides which timer of which server expires next, and so
-//! can try orders that real time seldom produces.
+//! The checker raft-ref has no clock. It decides which timer expires next, and the adapter's
+//! `Node::timeout` acts as if that much time had passed. raft-ref also checks which events reset
+//! the election timer, so the kit reads the library's counter before and after an event.
 
 use crate::protocol::Event;
 use crate::server::Server;
@@ -74,7 +75,8 @@ impl<N: Node> Server<N> {
         Some(before)
     }
 
-    /// Returns what the event since `watch_timer` has done to the election timer.
+    /// Returns what the event since `watch_timer` has done to the election timer, in the protocol's
+    /// words: "reset", "unknown", or "" if it has left the timer alone.
     pub fn timer_effect(&mut self, before: Option<u64>) -> &'static str {
         let Some(before) = before else { return "unknown" };
         let after = self.swap_elapsed(before).filter(|&after| after != before.max(1));
@@ -86,6 +88,7 @@ impl<N: Node> Server<N> {
         }
     }
 
+    /// Fires a timer, if the server's role has it.
     pub fn timeout(&mut self, mut timer: Timer) {
         if timer == Timer::Election && self.leads() && self.memory().status.role != Role::Leader {
             // raft-ref sees a candidate, and would never fire the leader's timer.

@@ -1,8 +1,9 @@
-//! All that the kit simulates for one server: its disk with the queue of writes, its outgoing
-//! messages, its apply thread and its clients.
+//! The simulated environment of one server of a Raft library under test: its disk, its outgoing
+//! messages, its state machine and its clients.
 //!
-//! The library reaches it through a `Host`. Its methods run under the host's lock, and so never
-//! call the library's node. A crash replaces it, and keeps only the durable disk and `Lasting`.
+//! The adapter reaches this state through a `Host`, and the checker raft-ref through `Server`. The
+//! other modules of the kit add the methods, such as `writes` for the disk. Those run under the
+//! host's lock, and so never call the *node*, the adapter's wrapper around the library.
 
 use crate::apply::Task;
 use crate::clients::Client;
@@ -21,11 +22,13 @@ use std::sync::Arc;
 /// The state, besides the disk, that survives a crash.
 #[derive(Clone, Copy, Default, Hash)]
 pub struct Lasting {
+    /// Counts the reads, so that their ids stay unique across restarts.
     pub reads_begun: u64,
     /// A bit for each server that is known to have joined as a learner. It travels with the
     /// messages, and stands for the operator's knowledge.
     pub learners: u64,
     pub joined_as_learner: bool,
+    /// Whether the server has applied its own removal, after which the application stops it.
     pub is_removed: bool,
     pub health: Health,
 }
@@ -41,6 +44,7 @@ pub enum Callback<N> {
 pub struct World<N: Node> {
     pub setup: Arc<Setup<N>>,
     pub lasting: Lasting,
+    /// Whether `Node::start` is running for the first time, on an empty disk.
     pub is_new: bool,
     /// Whether this event has started the server, and whether `Node::start` is still running.
     pub is_first_event: bool,
@@ -48,14 +52,18 @@ pub struct World<N: Node> {
     /// Whether the node acts, and is not just observed, so that its calls may fail.
     pub is_acting: bool,
     pub is_shut_down: bool,
+    /// The outputs of this event, for raft-ref.
     pub out: Effects,
     /// Counts the saves and the sends, to show whether a tick has done anything.
     pub actions: u64,
 
+    /// What a crash would leave.
     pub durable: Disk<N::Entry>,
+    /// What the node reads: `durable` with all later saves.
     pub saved: Arc<Disk<N::Entry>>,
     /// The saves at an idle disk that are in no write yet; see `save_quietly`.
     pub quiet: Vec<Save<N::Entry>>,
+    /// The writes that are not durable yet, oldest first.
     pub writes: VecDeque<Write<N>>,
     /// The number of the oldest writes, for which a sync waits.
     pub blocking: usize,
@@ -63,6 +71,7 @@ pub struct World<N: Node> {
     pub ordered: usize,
     /// Whether the next save joins the last write.
     pub is_write_open: bool,
+    /// Whether the node is inside `Host::atomically`.
     pub is_atomic: bool,
     /// Whether saves join the write of a durable state machine.
     pub is_applying: bool,
@@ -71,6 +80,7 @@ pub struct World<N: Node> {
     pub has_revealed_commit: bool,
     /// Whether the node has called `sync` in this event.
     pub has_synced: bool,
+    /// The work for the node that waits no longer.
     pub callbacks: VecDeque<Callback<N>>,
 
     /// The messages that leave in this event.
@@ -79,14 +89,18 @@ pub struct World<N: Node> {
     pub unflushed: Vec<Outgoing<N::Entry>>,
     /// The last message to each peer.
     pub last_sent: BTreeMap<Id, Vec<u8>>,
+    /// The log before this event compacted it, since a message may still name its entries.
     pub before_compaction: Option<LogView>,
     /// The peers about whose snapshot the library awaits a report.
     pub snapshots_to: BTreeSet<Id>,
 
+    /// The state machine: its last applied entry and its members.
     pub machine: Snapshot,
+    /// The queue of the apply thread.
     pub tasks: VecDeque<Task<N>>,
     /// Counts down the calls of `race` until a compaction.
     pub race: u64,
+    /// Whether such a compaction may come during the running call of the node.
     pub may_race: bool,
 
     pub clients: VecDeque<Client>,

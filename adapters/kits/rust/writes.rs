@@ -1,8 +1,15 @@
-//! The queue of writes between what a node has saved and what is durable.
+//! The queue of writes between what a Raft library under test has saved and what is durable.
+//!
+//! The checker raft-ref completes the oldest write with its event `persist`, or crashes the server
+//! first. Messages and callbacks that must follow a write wait with it. The library's server, in
+//! the adapter's wrapper, is called the *node*, and `World` is its simulated environment.
 //!
 //! A blocking sync is simulated without a thread. The node runs to the end of its event, but the
 //! messages after the sync stay with the write, and the write completes before the next event. So a
 //! crash in between looks from outside exactly like a crash during the sync.
+//!
+//! A sole voter needs care, since it elects itself and commits without any message. Its memory may
+//! run ahead of its disk as long as it has not *revealed* that term or commit to anybody.
 
 use crate::disk::{Save, Stage};
 use crate::messages::{report_all, Outgoing};
@@ -59,6 +66,7 @@ impl<N: Node> Write<N> {
 }
 
 impl<N: Node> World<N> {
+    /// Adds a write to the queue, with the saves that are in no write yet.
     pub fn begin_write(&mut self, is_pause: bool) {
         if self.setup.splits_writes && !self.is_atomic && !is_pause || !self.may_be_quiet() {
             self.complete_quiet_saves(); // so that a crash can come between them and this write
@@ -241,7 +249,9 @@ impl<N: Node> Server<N> {
     /// would take that for a commit, so the writes must complete within the step. If the library
     /// has let the commit out, the writes stay open, and a crash shows the loss.
     pub fn runs_ahead(&self) -> bool {
-        let (status, world, id) = (self.status(), self.world(), self.host.id());
+        let status = self.status();
+        let world = self.world();
+        let id = self.host.id();
         let durable = &world.durable;
         let is_elected = status.term <= durable.term && status.vote == durable.vote;
         let is_committed = world.is_stored(status.commit);
@@ -277,7 +287,8 @@ impl<N: Node> Server<N> {
 
     /// Returns the log that the disk will have once the library has handed out its work.
     pub fn flushed_log(&self) -> LogView {
-        let ((snapshot, entries, _), world) = (self.unflushed(), self.world());
+        let (snapshot, entries, _) = self.unflushed();
+        let world = self.world();
         let saved = &world.saved;
         let is_saved = last_of::<N>(entries)
             .is_some_and(|last| last.index == saved.last_index() && saved.holds(last));
