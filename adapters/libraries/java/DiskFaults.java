@@ -8,12 +8,20 @@ import java.util.Map;
 import java.util.function.Consumer;
 
 /**
- * The errors of one server's disk, and the reserved events by which the checker raft-ref causes
- * them. A store passes each of its operations to {@link #call}. Faults outlast a restart.
+ * Injects errors into the simulated disk of one server of a Java Raft library under test.
+ *
+ * <p>The checker raft-ref drives the server one event at a time. Some events, whose names the
+ * adapter protocol reserves, make later writes, syncs or reads fail: once, until the disk recovers,
+ * or for good. The adapter passes each event to {@link #takes}, and its store passes each operation
+ * to {@link #call}. Faults outlast a restart.
+ *
+ * <p>The argument of a single error says how many calls succeed first, and how much of the failing
+ * call is done. For a write, 7 = 2 * 3 + 1 lets two succeed, and the third has the effect ALL.
  */
 final class DiskFaults {
   static final String FAILS_FOR_GOOD = "raft.disk_fails";
-  private static final String RECOVERS = "raft.disk_recovers", START = "raft.start";
+  private static final String RECOVERS = "raft.disk_recovers";
+  private static final String START = "raft.start";
 
   /** A kind of call, with the greatest number of such calls that precede a single error. */
   enum Call {
@@ -51,6 +59,7 @@ final class DiskFaults {
   private record Fault(long callsBefore, Effect effect, boolean isLong) {}
 
   private final Map<Call, Fault> faults = new EnumMap<>(Call.class);
+  /** Whether all writes and syncs fail for the rest of the run. */
   private boolean isBroken;
   private boolean hasError;
   private transient int errors;

@@ -4,8 +4,12 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * A guarantee of a library's documentation, as a constant of its adapter's enum. The first breach
- * of each guarantee in a step is reported to the checker raft-ref.
+ * A guarantee that a Raft library's documentation gives beyond the rules of Raft.
+ *
+ * <p>The checker raft-ref cannot know these, so the library's adapter checks them itself. It lists
+ * them in an enum {@code Promise} that implements this interface, and calls {@link #check} where it
+ * can observe one. The first breach of each guarantee in a step, which is the handling of one
+ * event, is reported to raft-ref.
  */
 interface Guarantee {
   /** The breaches of the current step, in the order of the constants. */

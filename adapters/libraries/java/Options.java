@@ -6,8 +6,13 @@ import java.util.TreeMap;
 import java.util.function.BiFunction;
 
 /**
- * Reads and validates an adapter's options. Settings are the options that the checker raft-ref
- * draws for each run. A subclass declares those of its library.
+ * Reads and validates the options of an adapter, the program through which the checker raft-ref
+ * drives a Raft library.
+ *
+ * <p>Options are names with texts, which arrive in raft-ref's first request. A <i>setting</i> is an
+ * option whose value raft-ref draws anew for each run, from values that the adapter declares. A
+ * <i>flag</i> is set only by the user. A subclass declares those of its library in its constructor,
+ * and then calls {@link #refuseUnread}.
  */
 abstract class Options {
   final Protocol.Cluster cluster;
@@ -25,6 +30,7 @@ abstract class Options {
     if (!unread.isEmpty()) throw refusal("unknown options: " + String.join(", ", unread.keySet()));
   }
 
+  /** Declares an extension of Raft, with the optional events and fields that come with it. */
   static void declare(Protocol.Description adapter, String feature, String... reports) {
     adapter.features.add(feature);
     Collections.addAll(adapter.reports, reports);

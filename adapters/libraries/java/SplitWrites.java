@@ -4,11 +4,13 @@ import java.util.function.Function;
 import java.util.function.UnaryOperator;
 
 /**
- * A disk that completes one storage operation at a time, so that a crash can fall between any two.
- * S is the disk's content, which is never changed in place.
+ * A simulated disk for a Raft library under test. It completes one storage operation at a time,
+ * when the checker raft-ref says so, and therefore a crash can fall between any two. S is the
+ * disk's content, which is never changed in place.
  *
- * <p>The libraries block their thread in a flush, but a step cannot end there. So the step runs on,
- * and its later messages wait for the flushed writes. Any other event first completes these writes.
+ * <p>The libraries block their thread in a flush, but a step, the handling of one of raft-ref's
+ * events, cannot end there. So the step runs on, and its later messages wait for the flushed
+ * writes. Any other event first completes these writes.
  */
 final class SplitWrites<S> {
   private final class Write {
@@ -25,8 +27,11 @@ final class SplitWrites<S> {
 
   private final List<Write> writes = new ArrayList<>();
   private S durable;
-  /** The numbers of writes that the thread waits for, and that no later write overtakes. */
-  private int awaited, ordered;
+  /** The number of the oldest writes that the thread waits for. */
+  private int awaited;
+
+  /** The number of the oldest writes that no later write overtakes. */
+  private int ordered;
 
   SplitWrites(S durable) {
     this.durable = durable;
@@ -46,7 +51,8 @@ final class SplitWrites<S> {
     writes.add(position, new Write(operation));
     S content = position == 0 ? durable : writes.get(position - 1).result;
     for (Write write : writes.subList(position, writes.size())) {
-      content = write.result = write.operation.apply(content);
+      content = write.operation.apply(content);
+      write.result = content;
     }
   }
 
@@ -75,6 +81,7 @@ final class SplitWrites<S> {
     }
   }
 
+  /** Makes the oldest write durable, and adds the messages that have waited for it to sent. */
   void completeNext(List<Protocol.Message> sent) {
     Write write = writes.remove(0);
     durable = write.result;

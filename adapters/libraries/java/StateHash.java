@@ -10,8 +10,11 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * A hash of all state that is reachable from a library's server. The checker raft-ref uses it to
- * recognize a state that it has explored before. The objects are traversed by reflection.
+ * A hash of all state that is reachable from a server of a Raft library under test. The checker
+ * raft-ref uses it to recognize a state that it has explored before.
+ *
+ * <p>The objects are traversed by reflection. Each adapter's subclass says which fields do not
+ * matter. A timestamp counts by its capped age, or else no state would ever recur.
  */
 abstract class StateHash {
   private static final Map<Class<?>, Layout> LAYOUTS = new HashMap<>();
@@ -59,7 +62,10 @@ abstract class StateHash {
 
   private long hashImmutable(Object value, Layout layout) {
     Long hash = immutables.get(value);
-    if (hash == null) immutables.put(value, hash = hashFields(value, layout));
+    if (hash == null) {
+      hash = hashFields(value, layout);
+      immutables.put(value, hash);
+    }
     return hash;
   }
 
@@ -105,7 +111,8 @@ abstract class StateHash {
   }
 
   private Layout layoutOf(Class<?> type) {
-    List<Field> fields = new ArrayList<>(), timestamps = new ArrayList<>();
+    List<Field> fields = new ArrayList<>();
+    List<Field> timestamps = new ArrayList<>();
     for (Field field : Fields.of(type)) {
       boolean isTime = field.getType() == long.class && field.getName().endsWith("Timestamp");
       if (!isIgnored(field)) (isTime ? timestamps : fields).add(field);

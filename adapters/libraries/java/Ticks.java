@@ -5,14 +5,19 @@ import java.util.Random;
 import java.util.function.ToLongFunction;
 
 /**
- * The event by which the checker raft-ref lets a tenth of an election timeout pass under a lasting
- * fault. An instance is a library's source of random timeouts, which the event's argument decides.
+ * The source of random timeouts for a Raft library under test, and the event that lets time pass.
+ *
+ * <p>Usually the checker raft-ref fires a library's timers one by one. To test progress under a
+ * lasting fault, it sends ticks instead, each a tenth of an election timeout, and the library's own
+ * timers run. So that such a run repeats, the tick's argument takes the place of randomness: with
+ * the argument 250, each draw lies a quarter of the way through its range.
  */
 class Ticks extends Random {
   static final String NAME = "raft.tick";
   static final int PER_TIMEOUT = 10;
   private static final long serialVersionUID = 1;
-  private static final int RANGE = 1000, SAMPLE_SIZE = 20;
+  private static final int RANGE = 1000;
+  private static final int SAMPLE_SIZE = 20;
   private static final List<Long> SAMPLES = new ArrayList<>();
 
   private long argument;
@@ -45,6 +50,7 @@ class Ticks extends Random {
     haveBegun = true;
   }
 
+  /** Returns whether there has been a tick. */
   boolean haveBegun() {
     return haveBegun;
   }

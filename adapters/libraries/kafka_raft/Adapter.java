@@ -65,7 +65,8 @@ final class Adapter implements Protocol.Server {
   }
 
   private void step(Protocol.Event event) {
-    if (host.faults.takes(event)) return;
+    boolean isDiskFault = host.faults.takes(event);
+    if (isDiskFault) return;
     if ((event.like == null ? event : event.like).type.equals("restart")) {
       restart(event);
     } else if (event.type.equals("persist")) {
@@ -204,6 +205,10 @@ final class Adapter implements Protocol.Server {
         : quorum.isProspective() ? "pre_candidate" : "follower";
   }
 
+  /**
+   * Lists the adapter's own events that must come (due) or may come (offered) in this state, and
+   * the calls that must end.
+   */
   private void listWork(Protocol.State state) {
     // Nobody sends to an observer, so no other event may ever start its thread.
     if (!driver.hasPolled() && driver.quorum.isObserver()) {

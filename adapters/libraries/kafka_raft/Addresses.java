@@ -10,7 +10,13 @@ import org.apache.kafka.raft.Endpoints;
 import org.apache.kafka.raft.ReplicaKey;
 import org.apache.kafka.raft.VoterSet;
 
-/** The names by which Kafka knows the servers. A server's port is its number; none is opened. */
+/**
+ * The identities of the simulated servers on which the checker raft-ref tests Kafka's KRaft.
+ *
+ * <p>raft-ref numbers its servers from 1. Kafka knows a replica by that id together with the id of
+ * its log directory, and reaches it at an endpoint. This class derives both from the number, which
+ * is also the port. No port is opened.
+ */
 final class Addresses {
   /** A port at which no server listens. */
   static final int NOBODY = 9999;

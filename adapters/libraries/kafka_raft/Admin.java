@@ -14,7 +14,14 @@ import org.apache.kafka.raft.ReplicaKey;
 import org.apache.kafka.raft.errors.NotLeaderException;
 import org.apache.kafka.server.common.KRaftVersion;
 
-/** The operator's requests: voter changes, the upgrade to dynamic voters, and the status. */
+/**
+ * Plays the operator of one server of Kafka's KRaft, which the checker raft-ref tests: it changes
+ * the voters, upgrades static voters to dynamic ones, and asks for the status.
+ *
+ * <p>Each request goes to the server's {@link Driver}, as it would come from Kafka's tools. The
+ * response is compared with a {@link Promise}, a guarantee of Kafka's documentation, and a breach
+ * is reported to raft-ref.
+ */
 final class Admin {
   private record Change(int voter, boolean adds, CompletableFuture<ApiMessage> response) {}
 
@@ -44,6 +51,7 @@ final class Admin {
         Addresses.endpoints(voter.id(), false), true);
   }
 
+  /** Checks and forgets the voter changes that have been answered. */
   void afterStep() {
     for (Change change : List.copyOf(changes)) {
       if (!change.response.isDone()) continue;
@@ -62,6 +70,9 @@ final class Admin {
     return driver.host.log.votersAt(driver.host.log.committed());
   }
 
+  /**
+   * Returns the oldest unanswered change, which raft-ref requires to end once faults have ended.
+   */
   List<Protocol.OpenCall> openCalls() {
     if (changes.isEmpty()) return List.of();
     String call = changes.get(0).adds ? "AddRaftVoter" : "RemoveRaftVoter";
@@ -76,7 +87,8 @@ final class Admin {
 
   void upgrade() {
     var client = driver.client;
-    KRaftVersion before = client.kraftVersion(), dynamic = KRaftVersion.KRAFT_VERSION_1;
+    KRaftVersion before = client.kraftVersion();
+    KRaftVersion dynamic = KRaftVersion.KRAFT_VERSION_1;
     try {
       client.upgradeKRaftVersion(driver.quorum.epoch(), dynamic, true);
     } catch (NotLeaderException | ApiException refusal) {

@@ -1,7 +1,14 @@
 import java.util.List;
 import org.apache.kafka.raft.errors.NotLeaderException;
 
-/** The application's writes. Each is prepared, is scheduled, and lingers until it is appended. */
+/**
+ * Submits the commands of the checker raft-ref to one server of Kafka's KRaft.
+ *
+ * <p>KRaft takes a write in three stages: the application prepares it, then schedules it, and the
+ * library appends it to the log after a linger time. {@link #append} does all three.
+ * {@link #prepare} and {@link #linger} stop earlier, so that other events can come in between. Each
+ * stage is compared with {@code Promise.APPENDS}, a guarantee of Kafka's documentation.
+ */
 final class Appends {
   /** The library refuses a write while ten batches wait. */
   private static final int MOST_WAITING = 4;
@@ -32,14 +39,16 @@ final class Appends {
   }
 
   void prepare(String command) {
-    if (!submit(command)) return;
+    boolean isAccepted = submit(command);
+    if (!isAccepted) return;
     driver.runIfWoken();
     Promise.APPENDS.check(driver.host.log.end() < index, "a prepared record is in the log");
     if (index - driver.host.log.end() >= MOST_WAITING) finish();
   }
 
   void linger(String command) {
-    if (submit(command)) driver.client.schedulePreparedAppend();
+    boolean isAccepted = submit(command);
+    if (isAccepted) driver.client.schedulePreparedAppend();
   }
 
   /** Schedules the waiting writes, and lets their linger time pass. */
@@ -57,6 +66,7 @@ final class Appends {
         && driver.host.log.end() < index;
   }
 
+  /** Prepares a write, answers its client, and returns whether the library has accepted it. */
   private boolean submit(String command) {
     driver.runIfWoken();
     var answers = driver.host.out.answers;

@@ -2,8 +2,16 @@ import java.nio.ByteBuffer;
 import java.util.Arrays;
 import org.apache.kafka.common.memory.MemoryPool;
 
-/** A pool of small buffers, which grow on demand. The library asks for 8 MiB for each batch. */
+/**
+ * The memory pool that Kafka's KRaft gets when the checker raft-ref tests it.
+ *
+ * <p>The library asks for 8 MiB for each batch, which would make simulated runs slow. It gets a
+ * small buffer instead, and grows that on demand. The pool counts the buffers that it has lent, so
+ * that {@link StepChecks} finds a leak.
+ */
 final class Buffers implements MemoryPool {
+  private static final int BUFFER_BYTES = 512;
+
   private int lent;
 
   int lent() {
@@ -13,7 +21,7 @@ final class Buffers implements MemoryPool {
   @Override
   public ByteBuffer tryAllocate(int size) {
     lent++;
-    return ByteBuffer.allocate(512);
+    return ByteBuffer.allocate(BUFFER_BYTES);
   }
 
   /** Erases the buffer, so that a later use of it shows. */

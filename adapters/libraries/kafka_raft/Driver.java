@@ -14,9 +14,13 @@ import org.apache.kafka.raft.internals.KRaftControlRecordStateMachine;
 import org.apache.kafka.raft.internals.StringSerde;
 
 /**
- * One process with a KafkaRaftClient. Like KafkaRaftClientDriver, it only calls poll in a loop, and
- * an exception from there is fatal: a stop if the disk has failed, and otherwise a crash. Where
- * Kafka's thread would sleep, the step ends.
+ * One simulated process with a KafkaRaftClient, from its start to its crash. The checker raft-ref
+ * tests KRaft by sending such processes one event at a time.
+ *
+ * <p>This class builds the client with a simulated clock, network and state machine, on the disk in
+ * {@link Host}. Like KafkaRaftClientDriver, it then only calls poll in a loop. Where Kafka's thread
+ * would sleep, the step, which is the handling of that event, ends. An exception from poll is
+ * fatal: a deliberate stop if the disk has failed, and otherwise a crash, which raft-ref reports.
  */
 final class Driver {
   static final int SHUTDOWN_TIMEOUT_MS = 5000;
@@ -60,7 +64,9 @@ final class Driver {
 
     @Override
     public int nextInt(int bound) {
-      return bound == servers ? turn = (turn + 1) % servers : super.nextInt(bound);
+      if (bound != servers) return super.nextInt(bound);
+      turn = (turn + 1) % servers;
+      return turn;
     }
 
     @Override
@@ -125,6 +131,7 @@ final class Driver {
     promise.check(!client.isRunning(), "it polls without end in the state %s", role().name());
   }
 
+  /** Lets the pause after each failed request pass. */
   void endBackoffs() {
     Internals.age(requests, Internals.Timeout.BACKOFF, config.retryBackoffMs());
   }
@@ -176,7 +183,8 @@ final class Driver {
   void replaceSecondListener() {
     Machine former = secondListener;
     if (former != null) client.unregister(former);
-    client.register(secondListener = new Machine(this, false));
+    secondListener = new Machine(this, false);
+    client.register(secondListener);
     runIfWoken();
     if (former != null) former.expectNoMoreCalls();
   }

@@ -8,7 +8,14 @@ import org.apache.kafka.common.utils.Utils;
 import org.apache.kafka.raft.Batch;
 import org.apache.kafka.raft.ControlRecord;
 
-/** Translates Kafka's records into entries. A control record is a configuration or a no-op. */
+/**
+ * Translates the records of Kafka's KRaft into the log entries that the checker raft-ref compares
+ * with the rules of Raft.
+ *
+ * <p>Each record is one entry, whose term is its batch's epoch. A data record is a command. A
+ * control record that lists the voters is a configuration if {@code withMembers} is set, which it
+ * is where voters can change. Any other control record is a no-op.
+ */
 final class Entries {
   /** Stands for the controller's NoOpRecord. */
   static final String IDLE = "\0idle";

@@ -6,7 +6,13 @@ import org.apache.kafka.common.protocol.ApiMessage;
 import org.apache.kafka.common.requests.FetchResponse;
 import org.apache.kafka.raft.QuorumConfig;
 
-/** Checks the configured limits on the size of fetches. */
+/**
+ * Checks that the fetches of Kafka's KRaft, and their responses, keep to the configured sizes.
+ *
+ * <p>{@link Network} passes it every outgoing message of a server under test. An excess is reported
+ * to the checker raft-ref as a broken {@link Promise}, a guarantee of Kafka's documentation. A
+ * response with a single batch may have any size, or else a large batch could never be fetched.
+ */
 final class FetchSizes {
   private FetchSizes() {}
 

@@ -18,7 +18,14 @@ import org.apache.kafka.raft.VoterSet;
 import org.apache.kafka.raft.internals.BatchBuilder;
 import org.apache.kafka.server.common.OffsetAndEpoch;
 
-/** A hash of a server's state, in the library and in the adapter. Transient fields are left out. */
+/**
+ * Hashes a server of Kafka's KRaft, so that the checker raft-ref recognizes a state that it has
+ * explored before.
+ *
+ * <p>{@link StateHash} walks the fields of the library and of the simulation around it by
+ * reflection, and skips transient fields. This class names the further types to skip, and hashes
+ * those that reflection cannot open, or whose fields would tell equal states apart.
+ */
 final class Fingerprint extends StateHash {
   /** The types that are constant, are statistics, or lead to state that is hashed elsewhere. */
   private static final Set<String> IGNORED = Set.of("Logger", "LogContext", "Time", "MemoryPool",

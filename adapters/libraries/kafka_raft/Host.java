@@ -12,8 +12,17 @@ import org.apache.kafka.server.common.KRaftVersion;
 import org.apache.kafka.server.common.OffsetAndEpoch;
 import org.apache.kafka.snapshot.RecordsSnapshotWriter;
 
-/** The parts of a server that outlive its process: its identity, log and quorum-state file. */
+/**
+ * The simulated machine of one server of Kafka's KRaft, which the checker raft-ref tests. It holds
+ * what outlives a process ({@link Driver}): the identity, the log, and the quorum-state file with
+ * the epoch and the vote.
+ *
+ * <p>With the setting split_writes, each storage operation also goes to {@link SplitWrites}, and
+ * becomes durable only when raft-ref says so. A crash can then fall between any two. Without that
+ * setting, a crash loses only the log's unflushed records.
+ */
 final class Host implements QuorumStateStore, MemoryLog.Files {
+  /** The highest epoch at which a cluster may begin. A run needs room for elections. */
   private static final int LAST_INITIAL_EPOCH = Integer.MAX_VALUE - 100_000;
 
   /** The content of the disk. The latest snapshot is a file of its own, and may be null. */

@@ -20,7 +20,14 @@ import org.apache.kafka.raft.QuorumState;
 import org.apache.kafka.raft.RequestManager;
 import org.apache.kafka.raft.internals.KRaftControlRecordStateMachine;
 
-/** All access to private parts of the library by name. It writes nothing but times. */
+/**
+ * All access by reflection to private parts of Kafka's KRaft, for the adapter through which the
+ * checker raft-ref tests it.
+ *
+ * <p>The adapter must read a server's role and voters, and make one chosen timer expire while the
+ * clock stands still. For that, {@link #age} moves the timer's own timestamps into the past.
+ * Nothing else in the library is written. If a version renames a field, this is the file to adapt.
+ */
 final class Internals {
   /** The timers that pass together, each by the fields that lead to it and hold it. */
   enum Timeout {

@@ -10,7 +10,14 @@ import org.apache.kafka.raft.ReplicaKey;
 import org.apache.kafka.raft.errors.NotLeaderException;
 import org.apache.kafka.server.common.OffsetAndEpoch;
 
-/** Calls and requests that must have no effect. The rules of Raft also see any that they have. */
+/**
+ * Sends a server of Kafka's KRaft calls and requests that it must refuse, such as those with a
+ * wrong cluster, epoch or position.
+ *
+ * <p>The checker raft-ref causes this as an event, in any state of a run. Each error is compared
+ * with {@code Promise.REFUSES}, a guarantee of Kafka's documentation. If a call changes the term or
+ * the log after all, raft-ref's own rules see that.
+ */
 class InvalidCalls {
   private static final String OTHER_CLUSTER = "other";
 

@@ -12,8 +12,12 @@ import org.apache.kafka.server.common.OffsetAndEpoch;
 import org.apache.kafka.snapshot.SnapshotReader;
 
 /**
- * The application's state machine, which checks what the library tells it. Like Kafka's controller,
- * it queues each notification, and handles it outside the library's thread.
+ * The state machine above a server of Kafka's KRaft, which the checker raft-ref tests.
+ *
+ * <p>It keeps only its last applied offset, and reports the records to raft-ref, which checks them.
+ * It compares the library's notifications with each {@link Promise}, a guarantee of Kafka's
+ * documentation. Like Kafka's controller, it queues each notification and handles it outside the
+ * library's thread, so raft-ref can let it lag.
  */
 final class Machine implements RaftClient.Listener<String> {
   /** A queued notification. The high watermark tells what its reader may contain. */

@@ -22,8 +22,13 @@ import org.apache.kafka.snapshot.RawSnapshotReader;
 import org.apache.kafka.snapshot.RawSnapshotWriter;
 
 /**
- * A log with snapshots in memory, in place of KafkaRaftLog's files. The comparison of logs and the
- * choice of where to truncate are the library's default methods. A crash loses unflushed records.
+ * The log and the snapshots that Kafka's KRaft gets when the checker raft-ref tests it. They are in
+ * memory, in place of KafkaRaftLog's files.
+ *
+ * <p>A crash loses unflushed records, and {@link DiskFaults} can make any operation fail. The
+ * comparison of logs and the choice of where to truncate are the library's default methods, and so
+ * are tested. The <i>base</i> is the end of the snapshot at which the log begins. raft-ref counts
+ * entries from 1, so the record at offset n has the index n + 1.
  */
 final class MemoryLog implements RaftLog {
   /** A batch with the offsets from start to before end. */

@@ -8,7 +8,12 @@ import org.apache.kafka.server.common.OffsetAndEpoch;
 import org.apache.kafka.snapshot.RawSnapshotReader;
 import org.apache.kafka.snapshot.RawSnapshotWriter;
 
-/** A snapshot file in memory. It is written, frozen, and then read. */
+/**
+ * A snapshot file of Kafka's KRaft, kept in memory for the simulated runs of the checker raft-ref.
+ *
+ * <p>It is written, frozen, and then read. Freezing adds it to its {@link MemoryLog}, as Kafka's
+ * rename of the file does. A write can fail halfway, if raft-ref has injected a disk error.
+ */
 final class MemorySnapshot implements RawSnapshotWriter, RawSnapshotReader {
   private final OffsetAndEpoch id;
   private final transient MemoryLog log;
@@ -84,7 +89,8 @@ final class MemorySnapshot implements RawSnapshotWriter, RawSnapshotReader {
 
   @Override
   public UnalignedRecords slice(long position, int size) {
-    int start = Math.toIntExact(position), length = Math.min(size, bytes.length - start);
+    int start = Math.toIntExact(position);
+    int length = Math.min(size, bytes.length - start);
     return new UnalignedMemoryRecords(ByteBuffer.wrap(bytes, start, length).slice());
   }
 

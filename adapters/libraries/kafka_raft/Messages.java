@@ -14,7 +14,15 @@ import org.apache.kafka.common.record.internal.RecordBatch;
 import org.apache.kafka.common.requests.FetchResponse;
 import org.apache.kafka.server.common.OffsetAndEpoch;
 
-/** Translates Kafka's messages into the kinds and fields that the rules of raft-ref read. */
+/**
+ * Describes the messages of Kafka's KRaft in the terms in which the checker raft-ref compares them
+ * with the rules of Raft.
+ *
+ * <p>A {@link View} is such a description: a kind and its fields. An epoch is a term, and an end
+ * offset is the index of the last entry. KRaft's followers pull entries, so fetches have kinds of
+ * their own, such as raft.Fetch. A leader's BeginQuorumEpoch counts as an empty AppendEntries. A
+ * pre-vote carries the term that its sender would begin.
+ */
 final class Messages {
   /** An empty response that a leader made, held back, and sends only after its leadership. */
   static final String EXPIRED_FETCH = "ExpiredFetchResponse";

@@ -19,8 +19,13 @@ import org.apache.kafka.raft.RaftResponse;
 import org.apache.kafka.server.common.KRaftVersion;
 
 /**
- * A process's connections, in place of KafkaNetworkChannel and the socket server. Messages are
- * translated after each poll, since a future would swallow an exception in its callback.
+ * The connections of one process of Kafka's KRaft, in place of KafkaNetworkChannel and the socket
+ * server.
+ *
+ * <p>Nothing is really sent. The checker raft-ref acts as the network: it gets each message as a
+ * description, which it checks, and as a {@link Packet}, which it may later hand to the receiver's
+ * {@link #deliver}. This class matches responses with their requests. Messages are translated after
+ * each poll, since a future would swallow an exception in its callback.
  */
 final class Network extends Api.Channel {
   /** Older requests count as lost, so that lost requests do not pile up. */
@@ -149,9 +154,14 @@ final class Network extends Api.Channel {
     ownMessages = 0;
   }
 
+  /** Reports the waiting messages to raft-ref, and takes one that the server has sent to itself. */
   void sendAll() {
-    for (Outgoing message; (message = outgoing.poll()) != null;) emit(message, viewOf(message));
-    if (toItself.isEmpty() || ownMessages++ >= OWN_MESSAGES_PER_RUN) return;
+    while (!outgoing.isEmpty()) {
+      Outgoing message = outgoing.remove();
+      emit(message, viewOf(message));
+    }
+    if (toItself.isEmpty() || ownMessages >= OWN_MESSAGES_PER_RUN) return;
+    ownMessages++;
     Packet packet = Packet.decode(toItself.remove());
     if (packet.isRequest()) serve(host.id, packet);
     else complete(packet.correlationId(), packet.data());

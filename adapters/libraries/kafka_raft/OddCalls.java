@@ -8,7 +8,13 @@ import org.apache.kafka.raft.ReplicaKey;
 import org.apache.kafka.raft.errors.NotLeaderException;
 import org.apache.kafka.server.common.KRaftVersion;
 
-/** Calls that are empty, repeated or at a boundary. None of them changes the log or the role. */
+/**
+ * Sends a server of Kafka's KRaft calls that are empty, repeated or at a boundary, such as a fetch
+ * of zero bytes. None of them may change the log or the role.
+ *
+ * <p>The checker raft-ref causes this as an event, in any state of a run. Each outcome is compared
+ * with a {@link Promise}, a guarantee of Kafka's documentation.
+ */
 final class OddCalls extends InvalidCalls {
   OddCalls(Driver driver) {
     super(driver);

@@ -12,9 +12,15 @@ import org.apache.kafka.common.record.internal.MemoryRecords;
 import org.apache.kafka.common.record.internal.UnalignedMemoryRecords;
 import org.apache.kafka.raft.RaftUtil;
 
-/** A request or response. Its payload has Kafka's wire format, in the message's latest version. */
+/**
+ * A request or response of Kafka's KRaft, on its way through the checker raft-ref, which acts as
+ * the network and holds each message as a text.
+ *
+ * <p>That text is Base64. Its bytes are a flag for a request, the correlation id, the API key, and
+ * the message in Kafka's wire format, in its latest version.
+ */
 record Packet(boolean isRequest, int correlationId, ApiMessage data) {
-  private static final int HEADER_BYTES = 7;
+  private static final int HEADER_BYTES = Byte.BYTES + Integer.BYTES + Short.BYTES;
 
   static Packet decode(String payload) {
     var bytes = ByteBuffer.wrap(Base64.getDecoder().decode(payload));

@@ -1,6 +1,9 @@
 /**
  * The guarantees of KRaft's Javadoc, comments and configuration that go beyond the rules of Raft.
- * Baselines store the names.
+ * The adapter checks them, and reports a breach to the checker raft-ref.
+ *
+ * <p>Each has the harm of a breach ("minor" unless given), the place in Kafka that makes the
+ * promise, and its text. Users' baselines, their lists of accepted findings, store the names.
  */
 enum Promise implements Guarantee {
   LEADER_CAUGHT_UP("safety", "RaftClient.Listener.handleLeaderChange",

@@ -10,7 +10,13 @@ import org.apache.kafka.common.message.VoteResponseData;
 import org.apache.kafka.common.protocol.ApiMessage;
 import org.apache.kafka.common.protocol.Errors;
 
-/** Reads the error and the epoch of a response, which each of Kafka's types has in its own way. */
+/**
+ * Reads the error and the epoch of any response of Kafka's KRaft.
+ *
+ * <p>Each of Kafka's generated types has them in its own place: at the top, or in a partition, of
+ * which KRaft has only one. The adapter through which the checker raft-ref tests KRaft needs both
+ * to describe a response, and to tell whether a request has succeeded.
+ */
 final class Responses {
   /** The epoch is -1 if the response has none. */
   record Status(Errors error, int epoch) {

@@ -10,8 +10,12 @@ import org.apache.kafka.raft.QuorumConfig;
 import org.apache.kafka.raft.VoterSet;
 
 /**
- * The options of the adapter. From them follow each server's QuorumConfig, and the capabilities
- * that the adapter declares to the checker raft-ref. library.toml has those that are not drawn.
+ * The configurations in which the checker raft-ref tests Kafka's KRaft. From them follow each
+ * server's QuorumConfig, and the capabilities that the adapter declares to raft-ref.
+ *
+ * <p>raft-ref draws each setting anew for each run: {@code draw} lists the values, and
+ * {@code fixed} those for runs that draw none. {@code choice("slow_disk", 5, ...)} is on in one run
+ * of five. library.toml lists the options that only the user sets.
  */
 final class Settings extends Options {
   private static final int MEBIBYTE = 1 << 20;

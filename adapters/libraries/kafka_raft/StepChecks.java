@@ -11,7 +11,14 @@ import org.apache.kafka.raft.ResignedState;
 import org.apache.kafka.raft.UnattachedState;
 import org.apache.kafka.server.common.OffsetAndEpoch;
 
-/** Checks the promises about a server's reaction to a message, and about its state after a step. */
+/**
+ * Checks one server of Kafka's KRaft against the guarantees of its documentation ({@link Promise})
+ * on votes, timers, held fetches and resources.
+ *
+ * <p>The checker raft-ref sends the server one event at a time, and handling it is a step.
+ * {@link Adapter} calls {@link #aroundDelivery} to check the reaction to a message, and
+ * {@link #afterStep} to check the resulting state. raft-ref reports each breach.
+ */
 final class StepChecks {
   private final Driver driver;
   private final MemoryLog log;

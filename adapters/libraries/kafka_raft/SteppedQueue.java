@@ -1,7 +1,13 @@
 import org.apache.kafka.raft.RaftMessageQueue;
 import org.apache.kafka.raft.internals.BlockingMessageQueue;
 
-/** The library's message queue, except that it notes how long a poll would sleep, and returns. */
+/**
+ * The message queue that Kafka's KRaft gets when the checker raft-ref tests it.
+ *
+ * <p>Kafka's thread sleeps in this queue until a message or a timer is due. A simulated server must
+ * not sleep, so a poll only notes its timeout, and returns. From that, {@link Driver} tells when
+ * the server is idle. {@code Api.Inbox} adds the methods that differ between Kafka's versions.
+ */
 abstract class SteppedQueue implements RaftMessageQueue {
   final BlockingMessageQueue queue = new BlockingMessageQueue();
   private boolean hasWakeup;

@@ -7,7 +7,13 @@ import org.apache.kafka.common.errors.TimeoutException;
 import org.apache.kafka.common.utils.Time;
 import org.apache.kafka.raft.ExpirationService;
 
-/** The library's clock and expiration service. The clock stands still: see {@link Timers}. */
+/**
+ * The clock and the expiration service that Kafka's KRaft gets when the checker raft-ref tests it.
+ *
+ * <p>raft-ref decides which timer expires next, so the clock stands still. {@link Timers} moves the
+ * chosen timer's timestamps into the past instead. The futures of {@link #failAfter}, by which a
+ * leader holds a fetch, fail only when {@link #expire} is called.
+ */
 final class StoppedClock implements Time, ExpirationService {
   static final long NOW = 1_000_000_000_000L;
   /** The time for which a leader holds a Fetch, as in KafkaRaftClient's public constructor. */

@@ -6,9 +6,12 @@ import org.apache.kafka.raft.EpochState;
 import org.apache.kafka.raft.QuorumState;
 
 /**
- * The events in which time passes. The checker raft-ref fires timers independently, so an event
- * lets the documented duration pass for one group of the library's timers. The library decides
- * whether they have expired. So a timer that is too long, or is wrongly reset, shows.
+ * Lets time pass at one server of Kafka's KRaft, when the checker raft-ref sends it a timeout.
+ *
+ * <p>raft-ref fires timers independently, so the clock stands still, and an event ages one group of
+ * the library's timers by their documented duration. The library decides whether they have expired.
+ * So a timer that is too long, or is wrongly reset, shows. It is reported as a broken
+ * {@link Promise}, a guarantee of Kafka's documentation.
  */
 final class Timers {
   private final Driver driver;
@@ -85,7 +88,8 @@ final class Timers {
     int ms = driver.config.fetchTimeoutMs() * 3 / 2;
     if (voters.size() > 1) checkWakesWithin(ms);
     heardBefore.addAll(heard);
-    boolean hasQuorum = isQuorum(heard), maySpan = !wasChecked || isQuorum(heardBefore);
+    boolean hasQuorum = isQuorum(heard);
+    boolean maySpan = !wasChecked || isQuorum(heardBefore);
     pass(Internals.Timeout.QUORUM, !hasQuorum && maySpan ? ms : ms - 1);
     Promise.KEEPS_LEADING.check(driver.quorum.isLeader() || !hasQuorum || !wasChecked,
         "it resigns although %s",

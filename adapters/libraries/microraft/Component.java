@@ -1,8 +1,11 @@
 import io.microraft.lifecycle.RaftNodeLifecycleAware;
 
 /**
- * A part that the application gives to a MicroRaft node, such as its store. It checks that the node
- * uses it only between its start and its termination.
+ * The base of the simulated store, transport, state machine and listener that a MicroRaft node gets
+ * when the checker raft-ref tests it.
+ *
+ * <p>It checks that the node uses each only between its start and its termination. A breach is
+ * reported to raft-ref as a broken {@link Promise}, a guarantee of MicroRaft's documentation.
  */
 abstract class Component implements RaftNodeLifecycleAware {
   private transient boolean started, terminated;

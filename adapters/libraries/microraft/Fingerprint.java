@@ -7,7 +7,14 @@ import java.lang.reflect.Field;
 import java.util.Set;
 import java.util.stream.Stream;
 
-/** A hash of all state that is reachable from a MicroRaft node. */
+/**
+ * Hashes a MicroRaft node, so that the checker raft-ref recognizes a state that it has explored
+ * before.
+ *
+ * <p>{@link StateHash} walks all reachable fields by reflection. This class names the fields that
+ * do not influence later steps, and the types whose hash can be cached. A timestamp counts by its
+ * age, up to the heartbeat timeout.
+ */
 final class Fingerprint extends StateHash {
   /** The fields that are left out: constants, statistics, and second references to an object. */
   private static final Set<String> IGNORED = Set.of("groupId", "localEndpointStr",

@@ -9,7 +9,14 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.function.Consumer;
 
-/** Checks that the futures of a MicroRaft node end, and fail only as its documentation says. */
+/**
+ * Checks that the futures of a MicroRaft node under test end, and fail only as its documentation
+ * says. A breach is reported to the checker raft-ref as a broken {@link Promise}.
+ *
+ * <p>Before each call, the caller derives the expected outcome from the node's state:
+ * {@code call(name, promise).refusedIf(!leads, NotLeaderException.class).check(future, onSuccess)}.
+ * raft-ref also learns which futures are open, and requires them to end once its faults have ended.
+ */
 final class Futures {
   private final RaftNode node;
   /** The number of incomplete futures, by the name of their call. */

@@ -84,7 +84,10 @@ final class Machine extends Component implements StateMachine, InternalCommitAwa
   /** Returns the content of the snapshot at an index, such as 7a and 7b. */
   static List<Object> chunks(long index, int count) {
     List<Object> chunks = new ArrayList<>();
-    for (int i = 0; i < count; i++) chunks.add(index + Integer.toString(10 + i, 36));
+    for (int i = 0; i < count; i++) {
+      String letter = Integer.toString(10 + i, Character.MAX_RADIX); // the digit 10 is "a"
+      chunks.add(index + letter);
+    }
     return chunks;
   }
 }

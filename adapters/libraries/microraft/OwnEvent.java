@@ -2,8 +2,13 @@ import java.util.List;
 import java.util.function.Consumer;
 
 /**
- * The calls and faults of MicroRaft for which the checker raft-ref has no standard event. Saved
- * runs store the names, so the constants are spelled like the library's methods.
+ * The calls and faults of MicroRaft that the checker raft-ref may cause, besides its standard
+ * events such as timeouts and messages. {@link Adapter} carries them out.
+ *
+ * <p>An event that is {@code like} a standard event is checked as that event. One that is
+ * {@code listedOnly} comes only when the server's state lists it, and one that {@code arms}
+ * prepares a later fault. The {@code weight} is its relative frequency. Saved runs store the names,
+ * so the constants are spelled like the library's methods.
  */
 enum OwnEvent {
   terminate("the application terminates the node, and starts a new one", e -> e.like = "restart"),

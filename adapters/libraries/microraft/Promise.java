@@ -1,7 +1,9 @@
 /**
  * The guarantees of MicroRaft's Javadoc that go beyond the rules of Raft. The adapter checks them,
- * and reports the first breach of each in a step to the checker raft-ref. Baselines store the
- * names.
+ * and reports a breach to the checker raft-ref.
+ *
+ * <p>Each has the harm of a breach ("minor" unless given), the place in MicroRaft that makes the
+ * promise, and its text. Users' baselines, their lists of accepted findings, store the names.
  */
 enum Promise implements Guarantee {
   FUTURES_END("progress", "RaftNode, the returned futures",

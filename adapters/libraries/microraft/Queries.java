@@ -29,8 +29,12 @@ import java.util.function.LongConsumer;
 import java.util.function.Predicate;
 
 /**
- * Queries a running MicroRaft node with each policy, and checks the documented outcomes. A query
- * returns the last applied index. The checker raft-ref itself judges linearizability.
+ * Plays the reading clients of a MicroRaft node that the checker raft-ref tests.
+ *
+ * <p>It queries the node with each policy, and compares the outcome with each {@link Promise}, a
+ * guarantee of MicroRaft's documentation. A query returns the last applied index. raft-ref itself
+ * checks linearizable reads. For lease reads, this class keeps its own record of when each follower
+ * last answered.
  */
 final class Queries {
   private record Wait(long index, CompletableFuture<Ordered<Object>> future) {}
@@ -71,7 +75,8 @@ final class Queries {
    */
   void lease() {
     query(LEADER_LEASE, state.commitIndex(), result -> {
-      int recent = votersWithRecent(Contact::isAnswer), all = state.votingMemberCount();
+      int recent = votersWithRecent(Contact::isAnswer);
+      int all = state.votingMemberCount();
       boolean isEarly = 2 * votersWithRecent(contact -> true) > all;
       Promise promise = isEarly ? Promise.LEASE_BEGINS : Promise.LEASE_EXPIRES;
       promise.check(2 * recent > all,

@@ -7,7 +7,14 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Set;
 
-/** The listener of a MicroRaft node. It compares the node's reports with its state. */
+/**
+ * The report listener of a MicroRaft node that the checker raft-ref tests.
+ *
+ * <p>It checks that the node publishes each change of its term, role, status, leader or members
+ * within the same step, which is the handling of one event, and that a report agrees with the
+ * node's internal state. A difference goes to raft-ref as a broken {@link Promise}, a guarantee of
+ * MicroRaft's documentation.
+ */
 final class Reports extends Component implements RaftNodeReportListener {
   /** The last report of the current step, or null. */
   private RaftNodeReport published;

@@ -18,7 +18,14 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeoutException;
 
-/** Makes the calls that change a running MicroRaft node, and checks their documented outcomes. */
+/**
+ * Plays the writing clients and the operator of a MicroRaft node that the checker raft-ref tests:
+ * commands, changes of members, transfers and snapshots.
+ *
+ * <p>Each method derives from the node's state which refusals MicroRaft's documentation requires or
+ * allows. {@link Futures} compares the call's outcome with that, and reports a difference to
+ * raft-ref as a broken {@link Promise}.
+ */
 final class Requests {
   private static final Endpoint NON_MEMBER = new Endpoint(999);
 

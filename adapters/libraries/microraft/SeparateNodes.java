@@ -21,9 +21,12 @@ import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 
 /**
- * Checks, on MicroRaft nodes outside the cluster, what the runs of the checker raft-ref cannot
- * reach: validation, failed starts, nodes without a store, and the durations of timers. An instance
- * has the components of one node.
+ * Checks the guarantees of MicroRaft's documentation ({@link Promise}) that the cluster runs of the
+ * checker raft-ref cannot reach: validation, failed starts, nodes without a store, and the
+ * durations of timers.
+ *
+ * <p>These are small fixed tests on nodes outside the cluster. raft-ref runs them by an event, and
+ * reports their breaches like any other. An instance has the components of one node.
  */
 final class SeparateNodes {
   private static final Endpoint SELF = new Endpoint(1), PEER = new Endpoint(2);

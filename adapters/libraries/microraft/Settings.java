@@ -10,6 +10,9 @@ import java.util.TreeMap;
  * The options of the adapter, the program through which the checker raft-ref drives MicroRaft one
  * event at a time. From them follow each server's RaftConfig, and the capabilities that the adapter
  * declares. Settings are the options that raft-ref draws for each run; library.toml has the others.
+ *
+ * <p>{@code draw} lists a setting's values, and {@code fixed} those for runs that draw none, which
+ * the servers take in turn. {@code choice("split_writes", 6, ...)} is on in one run of six.
  */
 final class Settings extends Options {
   private static final RaftConfig DEFAULTS = RaftConfig.DEFAULT_RAFT_CONFIG;

@@ -16,7 +16,14 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 
-/** Checks the promises that hold for every message and after every step of a MicroRaft node. */
+/**
+ * Checks a MicroRaft node against those guarantees of its documentation ({@link Promise}) that hold
+ * at all times, such as the size of a batch or the leader that it names.
+ *
+ * <p>The checker raft-ref sends the node one event at a time, and handling it is a step.
+ * {@link Adapter} calls this class around each delivery, for each message sent, and after each
+ * step. raft-ref reports each breach.
+ */
 final class StepChecks {
   private final RaftNodeImpl node;
   private final RaftState state;
@@ -64,7 +71,8 @@ final class StepChecks {
         || message instanceof VoteResponse vote && vote.isGranted();
     var config = node.getConfig();
     if (message instanceof AppendEntriesRequest append && !append.getLogEntries().isEmpty()) {
-      int size = append.getLogEntries().size(), limit = config.getAppendEntriesRequestBatchSize();
+      int size = append.getLogEntries().size();
+      int limit = config.getAppendEntriesRequestBatchSize();
       Promise promise = size > limit + 1 ? Promise.BATCH_SPLIT : Promise.BATCH_SIZE;
       promise.check(size <= limit, "it has %s entries, the limit is %s", size, limit);
       var leader = state.leaderState();
@@ -86,7 +94,8 @@ final class StepChecks {
   void afterStep(RaftMessage received) {
     checkLeader(received);
     checkFollowers();
-    long effective = node.getEffectiveMembers().getLogIndex(), commit = state.commitIndex();
+    long effective = node.getEffectiveMembers().getLogIndex();
+    long commit = state.commitIndex();
     long committed = node.getCommittedMembers().getLogIndex();
     Promise.STATUS.checkEqual("the status", node.getStatus(),
         effective > commit ? RaftNodeStatus.UPDATING_RAFT_GROUP_MEMBER_LIST : RaftNodeStatus.ACTIVE);

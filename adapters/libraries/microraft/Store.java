@@ -23,7 +23,8 @@ import java.util.function.Consumer;
  *
  * <p>Writes go to a buffered copy of the tables. A flush makes that copy durable, and a crash loses
  * it. As in MicroRaft's SQLite store, all writes share one transaction, which each flushing method
- * commits. With split writes, there is no transaction.
+ * commits. With the setting split_writes, there is no transaction, and a crash can fall between any
+ * two operations.
  *
  * <p>A failed flush drops no write, since RaftStore promises that the next flush makes all earlier
  * changes durable.
@@ -303,8 +304,12 @@ final class Store extends Component implements RaftStore {
     }
   }
 
+  /** Counts a call, and returns whether it fails. */
   private boolean failsNow() {
-    return isBroken || willFail() && callsBeforeFailure-- == 0;
+    if (isBroken) return true;
+    if (!willFail()) return false;
+    callsBeforeFailure--;
+    return callsBeforeFailure < 0;
   }
 
   private void writeLog(Consumer<Tables> write) {

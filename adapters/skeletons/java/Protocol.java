@@ -1,4 +1,7 @@
-// The adapter protocol of raft-ref, which `raft-ref adapter protocol` prints.
+// Connects a Raft in Java to raft-ref, which checks it against the rules of Raft. raft-ref starts
+// this program, the adapter, and sends it one event at a time as a line of JSON, such as "server 1
+// times out". Each reply has that server's messages and new state. `raft-ref adapter protocol`
+// prints the full protocol.
 //
 // Nothing here is specific to one Raft. Implement Protocol.Server, and call Protocol.serve.
 
@@ -291,11 +294,15 @@ final class Protocol {
     System.setOut(System.err); // for all other output
     var protocol = new Protocol(start, replies);
     byte[] input = new byte[8192];
-    for (int end = 0, count; (count = requests.read(input, end, input.length - end)) > 0;) {
+    int end = 0; // of the bytes that are not answered yet
+    while (true) {
+      int count = requests.read(input, end, input.length - end);
+      if (count <= 0) return;
       end += count;
       int used = protocol.answerLines(input, end);
       protocol.sendReplies();
-      System.arraycopy(input, used, input, 0, end -= used);
+      end -= used;
+      System.arraycopy(input, used, input, 0, end);
       if (end == input.length) input = Arrays.copyOf(input, 2 * end);
     }
   }
@@ -387,7 +394,8 @@ final class Protocol {
       Request request = parse(line, Request.class);
       if (request == null || request.type == null) throw unreadable("it has no type");
       put("type", request.type + "_ok");
-      put("in_reply_to", id = request.msgId);
+      id = request.msgId;
+      put("in_reply_to", id);
       if (request.type.equals("init")) init(request);
       else if (request.type.equals("simulate") && simulates()) simulate(line);
       else step(request);

@@ -11,8 +11,13 @@ import java.util.function.IntPredicate;
 import java.util.function.IntToDoubleFunction;
 
 /**
- * The request "simulate": many random runs inside the adapter, of which only the surprising runs
- * are returned. See spec/formats/adapter_simulation.md.
+ * Runs many random runs of a Raft cluster inside the adapter, the program through which the checker
+ * raft-ref drives that Raft. That is much faster than sending each step through a pipe.
+ *
+ * <p>This class answers the request "simulate", and returns only the surprising runs: those with a
+ * step unlike the many before it. It keeps runs that reach a rare step, and extends them later. The
+ * request has <i>scripts</i>, short lists of actions such as an election or a partition, and
+ * <i>mixes</i>, the random rates of one run each. See spec/formats/adapter_simulation.md.
  *
  * <p>The simulation files know no particular Raft, and give no verdict: raft-ref replays the
  * returned runs with all its rules.

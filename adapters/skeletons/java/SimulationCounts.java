@@ -1,7 +1,14 @@
 import java.util.HashMap;
 import java.util.Map;
 
-/** How often the contexts and kinds of SimulationKinds have occurred. It outlasts a request. */
+/**
+ * Counts how often each kind of step has occurred in the random runs inside an adapter, so that the
+ * runs with unusual steps can be returned to the checker raft-ref.
+ *
+ * <p>A <i>kind</i> is a context, such as "a leader commits", with an outcome, such as "a quorum
+ * stores the entry". Both are hashes, which SimulationKinds computes. A <i>symptom</i> is the hash
+ * of something that seems wrong, such as a crash. The counts outlast a request.
+ */
 final class SimulationCounts extends SimulationHashes {
   static final class Context {
     long steps, outcomes;
@@ -25,6 +32,9 @@ final class SimulationCounts extends SimulationHashes {
 
   /** The surprise of a crash, a broken promise or a contradiction that is new. */
   private static final double SUSPECT = 1e12;
+
+  /** The surprise of its 4th, 16th, 64th and such later occurrences. */
+  private static final double REPEATED_SUSPECT = 3e3;
   /** A kind is rare if at most one step in this many has it. */
   private static final int RARITY = 1000;
   private static final int RECENT_BITS = 14;
@@ -37,7 +47,8 @@ final class SimulationCounts extends SimulationHashes {
 
   /** Counts an outcome in a context, and returns their kind. */
   Kind count(String reason, long context, long outcome) {
-    long contextKey = mix(text(reason), context), key = mix(contextKey, outcome);
+    long contextKey = mix(text(reason), context);
+    long key = mix(contextKey, outcome);
     int slot = (int) (key >>> Long.SIZE - RECENT_BITS);
     if (recent[slot] == null || recent[slot].key != key) recent[slot] = kinds.get(key);
     Kind kind = recent[slot];
@@ -55,7 +66,7 @@ final class SimulationCounts extends SimulationHashes {
   double ofSuspect(long symptom) {
     Kind kind = count("suspect", 0, symptom);
     if (kind.count == 1) return SUSPECT;
-    return kind.isReported() ? 3e3 : 0;
+    return kind.isReported() ? REPEATED_SUSPECT : 0;
   }
 
   long stepsIn(String reason, long context) {

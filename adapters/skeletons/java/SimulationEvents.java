@@ -1,7 +1,14 @@
 import java.util.List;
 import java.util.function.IntToDoubleFunction;
 
-/** Draws the custom events of a simulated run, and the arguments of all its events. */
+/**
+ * Draws the details of the events in a random run inside an adapter, such as the index of a
+ * compaction or the members of a change. SimulationScripts decides when an event comes.
+ *
+ * <p>A <i>standard</i> event is one that the checker raft-ref knows for every Raft. A <i>custom</i>
+ * event is a further call or fault that the adapter has declared. The <i>chosen</i> server is the
+ * one that the run's present script is about.
+ */
 final class SimulationEvents {
   private final SimulationRun run;
   private final Simulation sim;

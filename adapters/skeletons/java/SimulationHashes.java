@@ -1,8 +1,11 @@
 import java.util.Set;
 
 /**
- * The hashes by which a simulation tells kinds of steps apart. They are the same in every process.
- * Other classes extend this one, since nothing can be imported from the unnamed package.
+ * Hash functions for the random runs inside an adapter. Those runs reduce each step to a few hashed
+ * facts, and count the hashes to find unusual steps for the checker raft-ref.
+ *
+ * <p>The hashes are the same in every process, so that a seed repeats its runs. Other classes
+ * extend this one, since nothing can be imported from the unnamed package.
  */
 abstract class SimulationHashes {
   /** The exceptions whose stack traces depend on what the JVM has compiled so far. */
@@ -25,12 +28,14 @@ abstract class SimulationHashes {
     return text == null ? 0 : text.hashCode();
   }
 
+  /** Packs flags into a number, the last as its lowest bit. */
   static long bits(boolean... flags) {
     long bits = 0;
     for (boolean flag : flags) bits = bits << 1 | (flag ? 1 : 0);
     return bits;
   }
 
+  /** Returns only which of two numbers is greater, so that steps with other numbers look alike. */
   static long order(long a, long b) {
     return Long.compare(a, b);
   }

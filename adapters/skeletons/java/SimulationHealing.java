@@ -1,8 +1,21 @@
 /**
- * The fault-free end of a simulated run. It only guesses whether the cluster has stalled: raft-ref
- * then heals the run itself, with more time and with the exemptions that a correct Raft needs.
+ * Looks for a stall at the end of a random run inside an adapter.
+ *
+ * <p>To <i>heal</i> a run is to end its faults, perhaps with a minority left down, and to fire
+ * timers until all other servers have caught up with a leader. The cluster must then serve a
+ * request, the <i>workload</i>. A <i>symptom</i> is a hash of how it falls short, and 0 if it does
+ * not.
+ *
+ * <p>This is only a guess. A run with a new symptom is returned to the checker raft-ref, which
+ * heals it again, with more time and with the exemptions that a correct Raft needs.
  */
 final class SimulationHealing extends SimulationHashes {
+  /** The most rounds of timers in which a cluster may recover. */
+  private static final int MOST_PERIODS = 30;
+
+  /** The rounds in a row without progress that do not yet count as a stall. */
+  private static final int MOST_IDLE_PERIODS = 8;
+
   private final SimulationRun run;
   private final Simulation sim;
   private final SimulationScripts scripts;
@@ -71,17 +84,23 @@ final class SimulationHealing extends SimulationHashes {
   private long recover() {
     scripts.exchange(1, false);
     long progress = 0;
-    for (int period = 0, idle = 0; period < 30 && !run.hasEnded; period++) {
-      long symptom = symptom(), earlier = progress;
+    for (int period = 0, idle = 0; period < MOST_PERIODS && !run.hasEnded; period++) {
+      long symptom = symptom();
+      long earlier = progress;
       if (symptom == 0) break;
       if (sim.declares("request_timeout")) settle(up, "request_timeout");
-      int leader = scripts.leader(), start = run.moves.size();
-      if (leader != 0) heartbeats(leader, idle);
-      else if (!campaign(idle)) break;
+      int leader = scripts.leader();
+      int start = run.moves.size();
+      if (leader != 0) {
+        heartbeats(leader, idle);
+      } else {
+        boolean hasCandidate = campaign(idle);
+        if (!hasCandidate) break;
+      }
       progress = leader;
       for (int id : up.ids()) progress = hash(progress, views[id].commit, views[id].last.index());
       idle = progress == earlier ? idle + 1 : 0;
-      if (idle > 8 && hasQuorums(up)) return hash(symptom, lastArrival(start));
+      if (idle > MOST_IDLE_PERIODS && hasQuorums(up)) return hash(symptom, lastArrival(start));
     }
     return 0;
   }
@@ -148,7 +167,9 @@ final class SimulationHealing extends SimulationHashes {
 
   /** Gives a recovered cluster the request of the run's workload, and returns a symptom or 0. */
   private long serve() {
-    int leader = scripts.leader(), length = run.moves.size(), answered = run.history.answeredReads;
+    int leader = scripts.leader();
+    int length = run.moves.size();
+    int answered = run.history.answeredReads;
     SimulationView before = views[leader];
     SimulationMembers members = before.inForce;
     String name = switch (run.mix.workload()) {

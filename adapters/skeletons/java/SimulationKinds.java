@@ -1,9 +1,13 @@
 /**
- * Classifies the steps of a simulation, to tell which are surprising.
+ * Classifies the steps of the random runs inside an adapter, to tell which are surprising. Only the
+ * runs with such steps are returned to the checker raft-ref, which replays and checks them.
  *
  * <p>A step has several kinds. Each is a context, such as "a leader commits", with an outcome, such
  * as "a quorum stores the entry, which is of the leader's term". No outcome counts as wrong here. A
  * new outcome is the more surprising, the more often its context has had the same few outcomes.
+ *
+ * <p>Both are hashed facts about the server before and after the step. A <i>trigger</i> is the
+ * server's role with the event or message that it gets.
  */
 final class SimulationKinds extends SimulationHashes {
   private final SimulationRun run;

@@ -1,4 +1,9 @@
-/** An immutable copy of a persistent state in a simulation. */
+/**
+ * An immutable copy of a Raft server's term, vote, snapshot and log, in memory or on its disk.
+ *
+ * <p>The random runs inside an adapter keep such copies from before and after each step. They
+ * compare them to find unusual steps, which are returned to the checker raft-ref.
+ */
 class SimulationLog extends SimulationHashes {
   final long term;
   final int vote; // or 0

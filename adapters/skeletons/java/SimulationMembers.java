@@ -1,4 +1,8 @@
-/** A configuration in a simulation. */
+/**
+ * The members of a Raft cluster, in a form that is cheap to compare after each step of the random
+ * runs inside an adapter. Only a joint configuration has {@code outgoing} voters: those of the old
+ * configuration, whose majority a quorum needs, too.
+ */
 record SimulationMembers(SimulationSet voters, SimulationSet outgoing, SimulationSet learners) {
   SimulationMembers(Protocol.Members members) {
     this(SimulationSet.of(members.voters()), SimulationSet.of(members.outgoing()),
@@ -13,6 +17,7 @@ record SimulationMembers(SimulationSet voters, SimulationSet outgoing, Simulatio
     return voters.or(outgoing);
   }
 
+  /** Returns the members that remain once a joint configuration is left. */
   SimulationSet staying() {
     return voters.or(learners);
   }

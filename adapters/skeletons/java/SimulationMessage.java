@@ -2,7 +2,14 @@ import com.google.gson.JsonElement;
 import java.util.ArrayList;
 import java.util.List;
 
-/** A message in a simulation, with the fields of all kinds under common names. */
+/**
+ * A message in flight in a random run inside an adapter.
+ *
+ * <p>The adapter describes each message by a name and a map of fields, for the checker raft-ref.
+ * This class reads that map once, and gives similar fields one name: prev_log_index and match_index
+ * both become {@code entry}. So the search for unusual steps can treat all kinds alike. Only the
+ * receiver reads the {@code payload}, the library's own encoding.
+ */
 final class SimulationMessage extends SimulationHashes {
   final int from, to;
   final String name, payload;

@@ -1,7 +1,13 @@
 import java.util.List;
 import java.util.Map;
 
-/** A move of a simulated run: an event at a server, or the delivery or loss of a message. */
+/**
+ * One move of a random run inside an adapter: an event at a Raft server, such as a timeout, or the
+ * delivery or loss of a message.
+ *
+ * <p>An unusual run is returned to the checker raft-ref as a list of {@link #encoded} moves.
+ * raft-ref replays them, and uses {@code after} to verify that it has got the same run.
+ */
 final class SimulationMove {
   final int node;
   final Protocol.Event event; // null for a loss

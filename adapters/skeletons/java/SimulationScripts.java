@@ -26,6 +26,7 @@ final class SimulationScripts {
   /** Whether the next script is about the last step's server. */
   boolean isInterrupted;
   boolean isHealing;
+  /** The servers whose writes, or whose apply threads, are held back. */
   SimulationSet slowDisks = SimulationSet.NONE, slowAppliers = SimulationSet.NONE;
   int commands;
   private int failedElections;
@@ -192,7 +193,8 @@ final class SimulationScripts {
 
   /** Starts an election, mostly at a server that can win, after its voters have lost contact. */
   private void elect(SimulationSet among) {
-    if (++failedElections >= FAILED_ELECTIONS) {
+    failedElections++; // until a leader appears; see react
+    if (failedElections >= FAILED_ELECTIONS) {
       split(SimulationSet.NONE);
       slowDisks = slowAppliers = SimulationSet.NONE;
     }

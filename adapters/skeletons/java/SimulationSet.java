@@ -1,7 +1,12 @@
 import java.util.ArrayList;
 import java.util.List;
 
-/** A set of servers in a simulation, with one bit for each. */
+/**
+ * An immutable set of Raft servers, in which server n is bit n: {1, 3} is 0b1010.
+ *
+ * <p>The random runs inside an adapter compute quorums and partitions at every step, where a set of
+ * the JDK would be slow.
+ */
 record SimulationSet(long bits) {
   static final SimulationSet NONE = new SimulationSet(0);
 
@@ -20,6 +25,7 @@ record SimulationSet(long bits) {
     return (bits >>> id & 1) == 1;
   }
 
+  /** Returns whether the two sets have a server in common. */
   boolean meets(SimulationSet other) {
     return (bits & other.bits) != 0;
   }

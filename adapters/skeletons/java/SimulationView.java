@@ -1,6 +1,13 @@
 import java.util.List;
 
-/** An immutable copy of a server's state in a simulation. Undeclared fields have their defaults. */
+/**
+ * An immutable copy of a Raft server's state. The random runs inside an adapter take one after each
+ * step, to choose the next move and to find unusual steps for the checker raft-ref.
+ *
+ * <p>Fields that the adapter does not report have their defaults. Of the three configurations,
+ * {@code latest} is the last in the log, {@code committed} the last up to the commit index, and
+ * {@code inForce} the one by which the server counts quorums.
+ */
 final class SimulationView extends SimulationLog {
   private static final Protocol.Reads NO_READS = new Protocol.Reads(List.of(), 0, 0);
 

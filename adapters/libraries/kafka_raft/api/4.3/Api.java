@@ -6,7 +6,11 @@ import org.apache.kafka.raft.RaftMessage;
 import org.apache.kafka.raft.RaftRequest;
 import org.apache.kafka.raft.RaftResponse;
 
-/** The signatures of kafka-raft 4.3, in which requests carry their futures. */
+/**
+ * Hides the signatures that differ between versions of kafka-raft from the rest of the adapter
+ * through which the checker raft-ref tests it. The build takes the Api.java of the tested version.
+ * In 4.3, a request carries the future of its response.
+ */
 final class Api {
   static final LogContext LOG_CONTEXT = new LogContext();
 

@@ -8,7 +8,11 @@ import org.apache.kafka.raft.RaftMessage;
 import org.apache.kafka.raft.RaftRequest;
 import org.apache.kafka.raft.RaftResponse;
 
-/** The signatures of kafka-raft 4.4, in which calls return their futures. */
+/**
+ * Hides the signatures that differ between versions of kafka-raft from the rest of the adapter
+ * through which the checker raft-ref tests it. The build takes the Api.java of the tested version.
+ * In 4.4, a call returns the future of its response.
+ */
 final class Api {
   static final LogContext LOG_CONTEXT = new LogContext();
 
