@@ -1,7 +1,10 @@
-// This file simulates the thread that applies a server's committed entries, and the snapshots of its
-// state machine. Its work waits in a queue until raft-ref gives it a turn, so applying can lag behind
-// the commit, as in a real application. The machine keeps no commands, since raft-ref checks them as
-// they are applied.
+// This file simulates the thread that applies the committed entries of a Raft library under test,
+// and the snapshots of its state machine.
+//
+// Its work waits in a queue until the checker raft-ref gives it a turn, so applying can lag behind
+// the commit, as in a real application. The machine keeps no commands, since raft-ref checks them
+// as they are applied. A Host is one server's simulated environment, and its node is the adapter's
+// wrapper around the library. A token is a value that the node gets back when some work is done.
 
 package kit
 
@@ -114,7 +117,8 @@ func (h *Host[M, E]) applyEntry(entry E) bool {
 // saveMachine writes a durable state machine.
 func (h *Host[M, E]) saveMachine(machine Snapshot) {
 	if h.features.DurableMachine {
-		next, held := h.saved, machine
+		next := h.saved
+		held := machine
 		next.machine = &held
 		h.save(next, MachineStore)
 	}
@@ -139,7 +143,8 @@ func (h *Host[M, E]) compact(index uint64) {
 	isSaved := h.saved.Holds(Position{Index: snapshot.Index, Term: snapshot.Term}) && h.log().base == base
 	isNew := index > base.Index || snapshot.Index > h.saved.Snapshot.Index
 	if hasSnapshots && isSaved && isNew && base.Index <= index && max(index, h.saved.Snapshot.Index) <= snapshot.Index {
-		snapshot.Members, snapshot.Data = snapshot.Members.Sorted(), nil
+		snapshot.Members = snapshot.Members.Sorted()
+		snapshot.Data = nil
 		h.withoutRaces(func() { node.Compact(snapshot, index) })
 	}
 }

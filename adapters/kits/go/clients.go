@@ -1,6 +1,10 @@
-// This file plays the clients and the operator of the Raft library under test. It passes raft-ref's
-// commands, reads and changes of members to the library, remembers who waits for what, and reports
-// each answer.
+// This file plays the clients and the operator of a Raft library under test.
+//
+// The checker raft-ref sends commands, reads and changes of members to a Host, one server's
+// simulated environment. The Host passes them to its node, the adapter's wrapper around the
+// library, remembers who waits for what, and reports each answer. Each read at a leader begins a
+// round: a number that later requests carry and replies echo, so that raft-ref sees which replies
+// may confirm the read.
 
 package kit
 
@@ -20,7 +24,8 @@ type client struct {
 }
 
 func (h *Host[M, E]) propose(command string) {
-	status, last := h.status(), h.log().last
+	status := h.status()
+	last := h.log().last
 	if !h.node.Propose([]byte(command)) {
 		h.Answer(Answer{Command: command, Outcome: Refused})
 	} else if status.Role == Leader && !h.features.OwnAnswers {

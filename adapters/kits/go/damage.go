@@ -1,5 +1,7 @@
-// This file simulates a torn or corrupt record in a server's log or snapshot, which the library finds
-// when it restarts. It applies only to a library that claims to survive that; see DiskFaults.
+// This file simulates a torn or corrupt record in a server's log or snapshot, which the library
+// finds when it restarts. It applies only to a library that claims to survive that; see DiskFaults.
+// A Host is one server's simulated environment, and the checker raft-ref causes the damage there by
+// an event.
 
 package kit
 
@@ -45,7 +47,8 @@ func (h *Host[M, E]) damage(damage Damage) {
 		}
 		damage.Last = earlier.Last
 	}
-	if disk = disk.Truncated(damage.Index - 1); damage.IsSnapshot {
+	disk = disk.Truncated(damage.Index - 1)
+	if damage.IsSnapshot {
 		empty := h.emptyDisk()
 		disk = disk.with(LogStore|SnapshotStore, &empty)
 	}
@@ -56,7 +59,8 @@ func (h *Host[M, E]) damage(damage Damage) {
 
 // spoil damages the record that lies this far before the last, or else the snapshot.
 func (h *Host[M, E]) spoil(distance uint64) {
-	last, covered := h.durable.LastIndex(), max(h.durable.Snapshot.Index, h.durable.Base().Index)
+	last := h.durable.LastIndex()
+	covered := max(h.durable.Snapshot.Index, h.durable.Base().Index)
 	switch {
 	case last > covered && last-covered > distance:
 		h.damage(Damage{Index: last - distance})

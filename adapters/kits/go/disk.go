@@ -1,6 +1,10 @@
-// This file is the content of a server's simulated disk at one moment: term, vote, log and snapshot.
-// The adapter reads it through its Host when the library starts. Since it is an immutable value, the
-// kit can keep one version for each outstanding write, and return to any of them at a crash.
+// This file is the content of the simulated disk of a Raft library under test, at one moment: term,
+// vote, log and snapshot.
+//
+// The adapter reads it through its Host when the library starts. Since it is an immutable value,
+// the kit can keep one version for each outstanding write, and return to any of them at a crash. E
+// is the library's type for an entry. LogView has the same log in the form that the checker
+// raft-ref reads.
 
 package kit
 
@@ -100,7 +104,8 @@ func (d Disk[E]) WithEntries(entries []E) Disk[E] {
 	if d.used == nil || *d.used != len(kept) {
 		kept, d.used = slices.Clip(kept), new(int)
 	}
-	d.view, d.entries = d.view.WithEntries(added), append(kept, added...)
+	d.view = d.view.WithEntries(added)
+	d.entries = append(kept, added...)
 	*d.used = len(d.entries)
 	return d
 }
@@ -114,7 +119,9 @@ func (d Disk[E]) Truncated(index uint64) Disk[E] {
 // WithSnapshot returns the disk with a snapshot in place of the whole log.
 func (d Disk[E]) WithSnapshot(snapshot Snapshot) Disk[E] {
 	snapshot.Members = snapshot.Members.Sorted()
-	d.Snapshot, d.entries, d.used, d.view = snapshot, nil, nil, d.view.WithSnapshot(snapshot)
+	d.Snapshot = snapshot
+	d.entries, d.used = nil, nil
+	d.view = d.view.WithSnapshot(snapshot)
 	return d
 }
 
@@ -131,7 +138,8 @@ func (d Disk[E]) Compacted(snapshot Snapshot, index uint64) Disk[E] {
 		d = d.WithSnapshot(Snapshot{Index: index, Term: term, Members: d.view.MembersAt(index)}).WithEntries(kept)
 	}
 	snapshot.Members = snapshot.Members.Sorted()
-	d.Snapshot, d.Commit = snapshot, max(d.Commit, snapshot.Index)
+	d.Snapshot = snapshot
+	d.Commit = max(d.Commit, snapshot.Index)
 	return d
 }
 
@@ -192,9 +200,11 @@ func (v LogView[E]) undiscarded(entries []E) (uint64, []E) {
 
 // MembersAt returns the last configuration up to index.
 func (v LogView[E]) MembersAt(index uint64) Members {
-	members, last := v.baseMembers, v.base.Index
+	members := v.baseMembers
+	last := v.base.Index
 	for i := range v.runs {
-		if last += v.runs[i].Count; v.runs[i].Members != nil && last <= index {
+		last += v.runs[i].Count
+		if v.runs[i].Members != nil && last <= index {
 			members = v.runs[i].Members
 		}
 	}
@@ -207,7 +217,8 @@ func (v LogView[E]) termAt(index uint64) (uint64, bool) {
 	}
 	term, last := v.base.Term, v.base.Index
 	for i := 0; last < index; i++ {
-		term, last = v.runs[i].Term, last+v.runs[i].Count
+		term = v.runs[i].Term
+		last = last + v.runs[i].Count
 	}
 	return term, true
 }

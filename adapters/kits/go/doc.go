@@ -1,5 +1,7 @@
-// Package kit connects a Raft library to raft-ref. You translate; the kit owns the world around
-// the library: the disk, the network, the apply thread, the clients and the shutdown.
+// Package kit connects a Raft library to raft-ref, which drives servers one event at a time and
+// checks them against the rules of Raft. You write an adapter, a program that translates the
+// library's calls and types. The kit simulates the rest: the disk, the network, the apply thread,
+// the clients and the shutdown.
 //
 // Write a [Node] that wraps one server, and pass a [Library] to [Run]. The kit calls the node, and
 // the node hands the library's work to its [Host]. Nothing waits for the disk unless you say so.

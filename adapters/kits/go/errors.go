@@ -1,6 +1,10 @@
-// This file injects errors into the writes, syncs and reads of a server's simulated disk. An adapter
-// whose library can handle them uses the Try methods of its Host, and raft-ref chooses which call
-// fails.
+// This file injects errors into the writes, syncs and reads of a server's simulated disk.
+//
+// An adapter whose Raft library can handle them uses the Try methods of its Host, the server's
+// simulated environment. The checker raft-ref chooses which call fails: one of its events arms a
+// fault, which lets some calls succeed and then strikes once, or makes every call fail for a while.
+// After a failed sync, a store is stale if it will never hold what was saved, and the log has a
+// hole from the first entry that was dropped.
 
 package kit
 
@@ -80,7 +84,8 @@ func (h *Host[M, E]) TryWrite(saves func()) error {
 	call := attempt{effect: f.nextEffect()}
 	h.attempt = &call
 	saves()
-	if h.attempt = nil; call.saves == 0 {
+	h.attempt = nil
+	if call.saves == 0 {
 		return nil
 	}
 	return h.strike(f)
@@ -93,7 +98,8 @@ func (h *Host[M, E]) TryWrite(saves func()) error {
 // With [ReorderedWrites], it syncs only the stores that it names, or all if it names none.
 func (h *Host[M, E]) TrySync(stores ...Store) error {
 	h.closeWrite()
-	count, f := h.moveForward(stores), &h.faults.sync
+	count := h.moveForward(stores)
+	f := &h.faults.sync
 	if h.mayFail(f) && (count > h.blocking || h.stale != 0) {
 		effect := f.nextEffect()
 		if err := h.strike(f); err != nil {
@@ -143,7 +149,8 @@ func (f fault) nextEffect() effect {
 // strike counts a call, and returns its error.
 func (h *Host[M, E]) strike(f *fault) error {
 	if !f.isLong {
-		if f.countdown--; f.countdown > 0 {
+		f.countdown--
+		if f.countdown > 0 {
 			return nil
 		}
 		f.effect = noEffect
@@ -177,7 +184,8 @@ func (h *Host[M, E]) dropUnsynced(count int, effect effect) {
 	if effect == partialEffect {
 		first += (count - first) / 2
 	}
-	kept, dropped := h.diskAfter(first), Store(0)
+	kept := h.diskAfter(first)
+	dropped := Store(0)
 	for i, w := range h.writes[first:] {
 		if first+i < count {
 			dropped |= w.stores
@@ -185,7 +193,8 @@ func (h *Host[M, E]) dropUnsynced(count int, effect effect) {
 		if w.stores&dropped&LogStore != 0 && (h.hole == 0 || w.from < h.hole) {
 			h.hole = w.from
 		}
-		w.disk, w.stores = w.disk.with(dropped, &kept), w.stores&^dropped
+		w.disk = w.disk.with(dropped, &kept)
+		w.stores = w.stores &^ dropped
 	}
 	h.stale |= dropped
 }

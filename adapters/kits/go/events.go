@@ -1,6 +1,10 @@
 // This file declares the kit's custom events: the calls and faults, beyond Raft's own timeouts and
-// messages, that raft-ref may cause at a server of the library under test. Saved runs contain their
-// names.
+// messages, that the checker raft-ref may cause at a server of the library under test. Most exist
+// only if the node, the adapter's wrapper around the library, has the method. Saved runs contain
+// their names.
+//
+// An event that is Like a standard event is checked as that event. One that Arms prepares a later
+// fault. A ListedOnly event comes only when the server lists it as due or offered.
 
 package kit
 
@@ -23,7 +27,8 @@ func (s *setup[M, E]) builtInEvents() (events []customEvent[M, E]) {
 			events = append(events, customEvent[M, E]{CustomEvent: event, run: run})
 		}
 	}
-	node, atLeader := s.prototype, []string{"leader"}
+	node := s.prototype
+	atLeader := []string{"leader"}
 	add(is[Campaigner](node),
 		declared{Name: "Campaign", Like: "election_timeout", Description: "the application asks for an election"},
 		func(h *Host[M, E], _ protocol.Event) {
@@ -109,7 +114,8 @@ func eventFor[N, M, E any](call Call[N]) customEvent[M, E] {
 	if call.AtServer {
 		event.Argument = "server"
 	} else if call.Max > 0 {
-		event.Argument, event.Max = "number", call.Max
+		event.Argument = "number"
+		event.Max = call.Max
 	}
 	return customEvent[M, E]{CustomEvent: event, run: func(h *Host[M, E], e protocol.Event) { call.Run(h.node.(N), e.Argument) }}
 }

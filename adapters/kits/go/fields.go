@@ -1,4 +1,7 @@
-// Access to a library's private fields, such as the counters of its timers.
+// This file lets an adapter read and set private fields of the Raft library that it connects to the
+// checker raft-ref. Few libraries export all that a check needs, such as the counters of their
+// timers. A field is found once by reflection, and then reached by its offsets, since that happens
+// at every step.
 
 package kit
 
@@ -63,7 +66,8 @@ func findField(owner reflect.Type, path string) ([]uintptr, reflect.Type) {
 		}
 	}
 	for _, name := range strings.Split(path, ".") {
-		if followPointer(); within.Kind() != reflect.Struct {
+		followPointer()
+		if within.Kind() != reflect.Struct {
 			return nil, nil
 		}
 		found, exists := within.FieldByName(name)

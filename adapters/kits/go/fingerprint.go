@@ -1,5 +1,7 @@
-// Fingerprints, by which raft-ref recognizes a state that it has seen before. They are made by
-// reflection, and so cover the fields that a later version of a library adds.
+// This file computes fingerprints: encodings of a server's whole state, by which the checker
+// raft-ref recognizes a state of the Raft library under test that it has explored before. They are
+// made by reflection, and so cover private fields, and those that a later version of the library
+// adds.
 
 package kit
 
@@ -57,7 +59,8 @@ func hostFingerprinter[M, E any](ignored []string, describe func(M) Message[E]) 
 
 // Of returns the encoding of the values.
 func (f *Fingerprinter) Of(values ...any) string {
-	f.buffer, f.path = f.buffer[:0], f.path[:0]
+	f.buffer = f.buffer[:0]
+	f.path = f.path[:0]
 	for _, value := range values {
 		f.buffer = f.appendValue(f.buffer, reflect.ValueOf(value))
 	}
@@ -116,7 +119,8 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // appendList encodes a slice or an array. A slice of numbers is copied as raw memory, or is reduced
 // to two checksums if it is long.
 func (f *Fingerprinter) appendList(out []byte, list reflect.Value) []byte {
-	length, item := list.Len(), list.Type().Elem()
+	length := list.Len()
+	item := list.Type().Elem()
 	out = binary.AppendUvarint(out, uint64(length))
 	if item.Kind() == reflect.Func {
 		return out
@@ -192,7 +196,8 @@ func appendBool(out []byte, isTrue bool) []byte {
 
 // appendPairs encodes the pairs of a map in sorted order, since Go iterates in a random order.
 func appendPairs(out []byte, value reflect.Value, encode func([]byte, reflect.Value) []byte) []byte {
-	start, pairs := len(out), make([][]byte, 0, 8)
+	start := len(out)
+	pairs := make([][]byte, 0, 8)
 	for iterator := value.MapRange(); iterator.Next(); {
 		from := len(out)
 		out = encode(encode(out, iterator.Key()), iterator.Value())

@@ -1,4 +1,10 @@
-// The calls by which a node hands its library's work to the kit.
+// This file has the Host: the storage, the network and the state machine of one server of a Raft
+// library under test.
+//
+// An adapter's node wraps the library, and calls its Host whenever the library wants to save, send
+// or apply. Nothing real happens: the Host queues the work, and the checker raft-ref decides when
+// each write completes, each message arrives and each entry is applied. M and E are the library's
+// types for a message and a log entry.
 
 package kit
 
@@ -9,7 +15,7 @@ import (
 	"raftref/kit/protocol"
 )
 
-// Host is the world of one server. Call it in the most daring order that the library's
+// Host is the world of one server. Call it with as few waits as the library's
 // documentation allows: each wait that you add hides the bugs that it prevents.
 //
 // Each Save is a write of its own. Writes become durable at any later time, so a crash can come
@@ -147,7 +153,8 @@ func (h *Host[M, E]) SaveCompaction(snapshot Snapshot, index uint64) {
 		before := h.saved.view
 		h.beforeCompaction = &before
 	}
-	next, stores := h.saved.Compacted(snapshot, index), Store(0)
+	next := h.saved.Compacted(snapshot, index)
+	stores := Store(0)
 	cutsLog := next.Base() != h.saved.Base()
 	if !cutsLog || snapshot.Index != h.saved.Snapshot.Index {
 		stores |= SnapshotStore
@@ -170,7 +177,8 @@ func (h *Host[M, E]) SaveCompaction(snapshot Snapshot, index uint64) {
 // SaveData replaces Disk.Data, which has what else the library stores. The value must not change.
 func (h *Host[M, E]) SaveData(data any) {
 	next := h.saved
-	if next.Data = data; h.admitsSave() {
+	next.Data = data
+	if h.admitsSave() {
 		h.saveQuietly(next, DataStore)
 	}
 }
@@ -208,7 +216,8 @@ func (h *Host[M, E]) SendAfterSave(messages ...M) {
 // The token is any value but a function.
 func (h *Host[M, E]) AfterSave(token any) {
 	h.checkToken(token)
-	if h.closeWrite(); len(h.writes) == 0 && h.callsBackLate && !h.hasSynced {
+	h.closeWrite()
+	if len(h.writes) == 0 && h.callsBackLate && !h.hasSynced {
 		h.writes = append(h.writes, &write[M, E]{disk: h.stored(), from: noEntry})
 	}
 	h.callAfter(len(h.writes), callback[M]{token: token})
@@ -241,7 +250,8 @@ func (h *Host[M, E]) Restore(snapshot Snapshot) {
 func (h *Host[M, E]) RestoreNow(snapshot Snapshot) {
 	snapshot.Members = snapshot.Members.Sorted()
 	h.saveMachine(snapshot)
-	if h.advanceMachine(snapshot); h.node != nil || !h.features.DurableMachine { // otherwise it resumes there
+	h.advanceMachine(snapshot)
+	if h.node != nil || !h.features.DurableMachine { // otherwise it resumes there
 		h.out.Restored = &Position{Index: snapshot.Index, Term: snapshot.Term}
 	}
 }
@@ -256,7 +266,8 @@ func (h *Host[M, E]) WaitForApply() {
 
 // AfterApply calls the node's Done once the apply thread has done its work so far.
 func (h *Host[M, E]) AfterApply(token any) {
-	if h.checkToken(token); len(h.tasks) == 0 {
+	h.checkToken(token)
+	if len(h.tasks) == 0 {
 		h.callAfter(0, callback[M]{token: token})
 		return
 	}
@@ -286,7 +297,8 @@ func (h *Host[M, E]) Race() {
 	if h.race == 0 || !h.mayRace || h.machine.Index <= h.saved.Base().Index {
 		return
 	}
-	if h.race--; h.race == 0 {
+	h.race--
+	if h.race == 0 {
 		h.compact(h.machine.Index)
 	}
 }

@@ -1,4 +1,9 @@
-// The types by which an adapter describes its library.
+// This file has the types by which an adapter describes its Raft library to the checker raft-ref.
+//
+// The adapter implements Node around one server of the library, and passes a Library to Run. Each
+// optional interface that the node also implements, such as Compactor, declares a feature. Status,
+// Message and Entry restate the library's own types in the terms of the Raft paper, in which
+// raft-ref checks them. M and E are the library's types for a message and a log entry.
 
 package kit
 

@@ -1,5 +1,9 @@
-// Configurations and their changes. The kit computes them without the library, so that raft-ref
-// can check the library's result.
+// This file has cluster configurations and their changes, for the adapter of a Raft library under
+// test.
+//
+// The checker raft-ref names whole configurations (Members), such as voters {1, 2, 3}, while most
+// libraries take differences (Change), such as "add voter 3". The kit converts between the two
+// without the library, so that raft-ref can check the library's result.
 
 package kit
 

@@ -1,6 +1,8 @@
-// This file is the network of a server of the library under test. Nothing is really sent. raft-ref
-// gets each message twice: as a description in the paper's terms, which it checks, and as an opaque
-// payload, which it hands back if it decides to deliver the message.
+// This file is the network of a server of the library under test. Nothing is really sent. The
+// checker raft-ref gets each message twice: as a description in the paper's terms, which it checks,
+// and as an opaque payload, which it hands back if it decides to deliver the message. A Host is
+// that server's simulated environment, and M and E are the library's types for a message and a log
+// entry.
 
 package kit
 
@@ -92,7 +94,9 @@ func (h *Host[M, E]) finishMessages() {
 		}
 	}
 	h.out.Messages = append(h.out.Messages, reportAll(h.leaving)...)
-	h.made, h.leaving, h.beforeCompaction = h.made[:0], h.leaving[:0], nil
+	h.made = h.made[:0]
+	h.leaving = h.leaving[:0]
+	h.beforeCompaction = nil
 }
 
 // reportAll returns messages without duplicates, and by receiver, since a library may send in the
@@ -102,10 +106,12 @@ func reportAll[E any](messages []*outgoing[E]) []protocol.Message {
 		to      uint64
 		payload string
 	}
-	reported, isSeen := make([]protocol.Message, 0, len(messages)), map[copyOf]bool{}
+	reported := make([]protocol.Message, 0, len(messages))
+	isSeen := map[copyOf]bool{}
 	for _, each := range messages {
 		if key := (copyOf{each.reported.To, each.reported.Payload}); !isSeen[key] {
-			reported, isSeen[key] = append(reported, each.reported), true
+			reported = append(reported, each.reported)
+			isSeen[key] = true
 		}
 	}
 	slices.SortStableFunc(reported, func(a, b protocol.Message) int { return cmp.Compare(a.To, b.To) })
@@ -160,7 +166,9 @@ func (h *Host[M, E]) kindAndFields(m *Message[E]) (string, protocol.Fields) {
 		return "raft.PreVoteReply", protocol.Fields{"vote_granted": !m.Rejected}
 	case AppendEntries, Heartbeat:
 		if m.Kind == Heartbeat {
-			m.Index, m.LogTerm, m.Entries = 0, 0, nil
+			m.Index = 0
+			m.LogTerm = 0
+			m.Entries = nil
 		}
 		return "AppendEntries", protocol.Fields{"prev_log_index": m.Index, "prev_log_term": m.LogTerm,
 			"entries": h.reportEntries(m.Index, m.Entries), "leader_commit": m.Commit}
@@ -235,7 +243,8 @@ func (s *setup[M, E]) decodePayload(payload string) any {
 // deliver passes the message in a payload to the node.
 func (h *Host[M, E]) deliver(from uint64, payload string) {
 	message, round, learners := h.unpack(payload)
-	if h.learners |= learners; h.node == nil {
+	h.learners |= learners
+	if h.node == nil {
 		h.join()
 	}
 	description := h.describeMessage(message)
@@ -244,7 +253,8 @@ func (h *Host[M, E]) deliver(from uint64, payload string) {
 	}
 	h.node.Step(from, message)
 	if round > 0 && description.Kind.isOfLeader() {
-		if h.trackTerm(); description.Term == h.rounds.term {
+		h.trackTerm()
+		if description.Term == h.rounds.term {
 			h.rounds.received = max(h.rounds.received, round)
 		}
 	}

@@ -121,7 +121,8 @@ func (l Library[N, M, E]) passFunctions(s *setup[M, E]) {
 // adapter returns the declarations and the servers for a cluster.
 func (l Library[N, M, E]) adapter(common setup[M, E], cluster *protocol.Cluster) (protocol.Adapter, error) {
 	// If memory and disk can differ, raft-ref must always see both.
-	declared, mustShowDisk := slices.Clone(declaredSettings), l.LastIndex != nil
+	declared := slices.Clone(declaredSettings)
+	mustShowDisk := l.LastIndex != nil
 	if !mustShowDisk {
 		declared = append(declared, slowDisk.declared)
 	}
@@ -137,7 +138,8 @@ func (l Library[N, M, E]) adapter(common setup[M, E], cluster *protocol.Cluster)
 	settings, features := make([]Settings, len(cluster.Nodes)), make([]Features, len(cluster.Nodes))
 	for i, id := range cluster.Nodes {
 		var err error
-		if settings[i], err = readSettings(cluster, id, declared); err != nil {
+		settings[i], err = readSettings(cluster, id, declared)
+		if err != nil {
 			return protocol.Adapter{}, err
 		}
 		if l.Features != nil {
@@ -164,7 +166,9 @@ func (l Library[N, M, E]) adapter(common setup[M, E], cluster *protocol.Cluster)
 	}
 
 	adapter := common.declarations()
-	adapter.Name, adapter.LeftOut, adapter.SimulationSpeed = l.Name, l.LeftOut, cmp.Or(l.StepsPerSecond, 50_000)
+	adapter.Name = l.Name
+	adapter.LeftOut = l.LeftOut
+	adapter.SimulationSpeed = cmp.Or(l.StepsPerSecond, 50_000)
 	adapter.Promises = append(slices.Clone(l.Promises), stableEntries, durableLeader)
 	for _, setting := range declared {
 		adapter.Settings = append(adapter.Settings, setting.under(cluster))
@@ -188,7 +192,8 @@ func (s *setup[M, E]) adopt(servers []Features) error {
 	f := servers[0]
 	f.PreVote = slices.ContainsFunc(servers, func(each Features) bool { return each.PreVote })
 	for _, each := range servers {
-		if each.PreVote = f.PreVote; each != f {
+		each.PreVote = f.PreVote
+		if each != f {
 			return fmt.Errorf("the servers differ in %s: declare its setting as Shared()", s.fingerprinter.difference(each, f))
 		}
 	}
@@ -277,7 +282,9 @@ func (l Library[N, M, E]) verify() error {
 		new(SnapshotReporter), new(UnreachableReporter), new(Reader), new(Changer), new(JointChanger),
 		new(MembersReporter), new(BatchProposer), new(Transferrer), new(Campaigner), new(Clocked),
 	} {
-		optional, hasAny, methods := reflect.TypeOf(pointer).Elem(), false, []string{}
+		optional := reflect.TypeOf(pointer).Elem()
+		hasAny := false
+		methods := []string{}
 		for i := range optional.NumMethod() {
 			method := optional.Method(i)
 			_, has := node.MethodByName(method.Name)
@@ -299,7 +306,8 @@ func verifyStarts[M, E any](adapter protocol.Adapter) error {
 	for range tries {
 		other := adapter.NewServer(1, Position{}).(server[M, E])
 		field := first.fingerprinter.difference(first.node, other.node)
-		if other.stopNode(); field != "" {
+		other.stopNode()
+		if field != "" {
 			return fmt.Errorf("two new servers differ in a field: make it deterministic or, "+
 				"if no step depends on it, add %q to Library.Ignore", field)
 		}

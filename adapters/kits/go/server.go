@@ -1,6 +1,9 @@
 // This file is one server of the library under test, as raft-ref sees it. It carries out each of
 // raft-ref's events, such as a timeout or a delivery, on the adapter's node, and then reports the
 // server's state. The Host's state is split into what survives a crash and what does not.
+//
+// A Host is the server's simulated environment, and the node is the adapter's wrapper around the
+// library.
 
 package kit
 
@@ -226,7 +229,8 @@ func (h *Host[M, E]) settle() {
 		switch {
 		case len(h.callbacks) > 0:
 			next := h.callbacks[0]
-			if h.callbacks = h.callbacks[1:]; next.message != nil {
+			h.callbacks = h.callbacks[1:]
+			if next.message != nil {
 				h.node.Step(h.ID, *next.message)
 			} else {
 				h.node.(Continuer).Done(next.token)
@@ -264,7 +268,8 @@ func (h *Host[M, E]) hasUnflushedWork() bool {
 
 // finishEvent collects the outputs of an event.
 func (h *Host[M, E]) finishEvent() {
-	if h.mayRace, h.isWriteOpen, h.hasSynced = false, false, false; len(h.writes) == 0 && !h.hasError {
+	h.mayRace, h.isWriteOpen, h.hasSynced = false, false, false
+	if len(h.writes) == 0 && !h.hasError {
 		h.hasRevealedTerm, h.hasRevealedCommit = false, false
 	}
 	h.errors = 0
@@ -328,7 +333,8 @@ func (s server[M, E]) State() protocol.State {
 		state.Reads = &protocol.Reads{Pending: h.reads.Numbers(), Round: h.rounds.begun}
 	}
 	if is[Transferrer](h.prototype) {
-		if state.Transferee = new(protocol.OptionalID); h.node != nil {
+		state.Transferee = new(protocol.OptionalID)
+		if h.node != nil {
 			*state.Transferee = protocol.OptionalID(h.node.(Transferrer).Transferee())
 		}
 	}

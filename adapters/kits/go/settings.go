@@ -1,4 +1,8 @@
-// Settings: the choices that raft-ref draws anew for each run, and names in its findings.
+// This file lets an adapter declare the configurations in which its Raft library is to be tested.
+//
+// A setting is a field of the library's configuration, or a choice of the application. The checker
+// raft-ref draws its value anew for each run, and names it in its findings. The user can pin one
+// with --option.
 
 package kit
 
@@ -41,7 +45,8 @@ const wideLimits = "wide_limits"
 func (s *declaredSetting) under(cluster *protocol.Cluster) protocol.Setting {
 	declaration := s.Setting
 	if s.wide != nil && cluster.Options[wideLimits] == "true" {
-		declaration.Fixed, declaration.Draw = s.wide, []string{s.wide[0], s.Default}
+		declaration.Fixed = s.wide
+		declaration.Draw = []string{s.wide[0], s.Default}
 	}
 	return declaration
 }
@@ -69,14 +74,16 @@ func newSetting[T any](option string, standard T, others ...T) Setting[T] {
 func (s Setting[T]) texts(values []T) (texts []string) {
 	for _, value := range values {
 		text := fmt.Sprint(value)
-		texts, s.declared.known[text] = append(texts, text), value
+		texts = append(texts, text)
+		s.declared.known[text] = value
 	}
 	return texts
 }
 
 // Shared gives all servers of a cluster the same value.
 func (s Setting[T]) Shared() Setting[T] {
-	s.declared.PerServer, s.declared.Fixed = false, s.declared.Fixed[:1]
+	s.declared.PerServer = false
+	s.declared.Fixed = s.declared.Fixed[:1]
 	return s
 }
 
@@ -120,7 +127,8 @@ var (
 
 // readSettings returns the settings of a server, or an error for an unknown or invalid option.
 func readSettings(cluster *protocol.Cluster, id uint64, declared []*declaredSetting) (Settings, error) {
-	settings, options := Settings{id, cluster, map[*declaredSetting]any{}}, []string{}
+	settings := Settings{id, cluster, map[*declaredSetting]any{}}
+	options := []string{}
 	for _, each := range declared {
 		text := cluster.Value(each.under(cluster), id)
 		value, isValid := each.parse(text)
@@ -130,7 +138,8 @@ func readSettings(cluster *protocol.Cluster, id uint64, declared []*declaredSett
 		if !each.PerServer && text != cluster.Value(each.under(cluster), 1) {
 			return settings, fmt.Errorf("the option %s must have one value for all servers", each.Option)
 		}
-		settings.values[each], options = value, append(options, each.Option)
+		settings.values[each] = value
+		options = append(options, each.Option)
 	}
 	for option := range cluster.Options {
 		if option != "settings" && option != wideLimits && !slices.Contains(options, option) {
@@ -142,7 +151,8 @@ func readSettings(cluster *protocol.Cluster, id uint64, declared []*declaredSett
 
 // parse returns a declared value, or any bool or number in its usual spelling.
 func (s *declaredSetting) parse(text string) (value any, isValid bool) {
-	if value, isValid = s.known[text]; isValid || s.valueType.Kind() == reflect.String {
+	value, isValid = s.known[text]
+	if isValid || s.valueType.Kind() == reflect.String {
 		return value, isValid
 	}
 	target := reflect.New(s.valueType)

@@ -1,5 +1,7 @@
-// This file starts a server of the library under test, crashes it, and restarts it from its simulated
-// disk. Each start calls the adapter's Library.Start for a new node.
+// This file starts a server of the library under test, crashes it, and restarts it from its
+// simulated disk. Each start calls the adapter's Library.Start for a new node. A Host is that
+// server's simulated environment, and the node wraps the library. The origin is the index and term
+// at which the checker raft-ref lets a cluster begin.
 
 package kit
 
@@ -15,14 +17,16 @@ import (
 // is a finding, which needs a step: the server then waits, and repeats the panic at its first event.
 func newServer[M, E any](setup *setup[M, E], settings Settings, origin Position) (s server[M, E]) {
 	newHost := func(hasMembers bool) *Host[M, E] {
-		h, snapshot := &Host[M, E]{Settings: settings, setup: setup}, Snapshot{}
+		h := &Host[M, E]{Settings: settings, setup: setup}
+		snapshot := Snapshot{}
 		if origin.Index > 0 {
 			snapshot.Index, snapshot.Term = origin.Index, origin.Term
 		}
 		if hasMembers || origin.Index > 0 {
 			snapshot.Members.Voters = h.cluster.Voters
 		}
-		if h.durable = NewDisk(snapshot, h.describeEntry); h.features.DurableMachine {
+		h.durable = NewDisk(snapshot, h.describeEntry)
+		if h.features.DurableMachine {
 			h.durable.machine = &snapshot
 		}
 		return h
@@ -58,7 +62,9 @@ func (h *Host[M, E]) begin(origin Position) {
 		h.durable.Term = origin.Term
 		h.crash()
 	} else if h.node == nil || origin.Term > h.durable.Term {
-		h.durable.Term, h.durable.Vote, h.out = origin.Term, 0, protocol.Outputs{}
+		h.durable.Term = origin.Term
+		h.durable.Vote = 0
+		h.out = protocol.Outputs{}
 		h.start(false)
 		h.finishWork()
 	}
@@ -97,10 +103,16 @@ func (h *Host[M, E]) stopNode() {
 		return
 	}
 	kept, out := h.lasting, h.out
-	h.writes, h.blocking, h.ordered, h.isAtomic = nil, 0, 0, false
+	h.writes = nil
+	h.blocking = 0
+	h.ordered = 0
+	h.isAtomic = false
 	defer func() {
 		_ = recover() // the node may have failed already
-		h.lasting, h.out, h.node, h.batcher = kept, out, nil, nil
+		h.lasting = kept
+		h.out = out
+		h.node = nil
+		h.batcher = nil
 	}()
 	h.stop(h.node)
 }
@@ -156,6 +168,9 @@ func (h *Host[M, E]) knownLearners() uint64 {
 func (h *Host[M, E]) shutDown() {
 	if h.isRemoved {
 		h.finishWork()
-		h.isShutDown, h.reads, h.clients, h.snapshotsTo = true, Reads{}, nil, nil
+		h.isShutDown = true
+		h.reads = Reads{}
+		h.clients = nil
+		h.snapshotsTo = nil
 	}
 }

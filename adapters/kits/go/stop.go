@@ -1,6 +1,9 @@
-// This file handles a server whose disk has returned an error. The library may then stop on purpose,
-// which is no crash. If it goes on, its memory may differ from its disk, so the kit reads the state
-// from the node instead.
+// This file handles a server of a Raft library under test whose simulated disk has returned an
+// error.
+//
+// The library may then stop on purpose, by Host.Stop or a panic. The checker raft-ref accepts that,
+// while any other panic is a bug. If the library goes on, its memory may differ from its disk. The
+// kit then reads the state from the node, the adapter's wrapper around the library.
 
 package kit
 
@@ -52,7 +55,8 @@ func (h *Host[M, E]) untilStop(work func()) {
 		return
 	}
 	defer func() {
-		if h.isRunning = false; !h.mayStop() {
+		h.isRunning = false
+		if !h.mayStop() {
 			return
 		}
 		cause := recover()
@@ -86,7 +90,8 @@ func (h *Host[M, E]) halt() {
 	} else if now, isReadable := h.readMemory(); isReadable {
 		last = now
 	}
-	kept, refuses := h.volatile, h.isRestarting && h.faults.damagedFrom > 0 && h.errors == 0
+	kept := h.volatile
+	refuses := h.isRestarting && h.faults.damagedFrom > 0 && h.errors == 0
 	h.stopNode()
 	for _, w := range kept.writes {
 		w.messages, w.callbacks, w.lent = nil, nil, nil
@@ -99,7 +104,8 @@ func (h *Host[M, E]) halt() {
 
 // durableCommit returns the last entry that the server knows to be committed, and that its disk has.
 func (h *Host[M, E]) durableCommit() uint64 {
-	log, commit := h.shownLog(), min(h.shownStatus().Commit, h.durable.LastIndex())
+	log := h.shownLog()
+	commit := min(h.shownStatus().Commit, h.durable.LastIndex())
 	for ; commit > h.durable.Base().Index; commit-- {
 		if term, isKnown := log.termAt(commit); isKnown && h.durable.Holds(Position{Index: commit, Term: term}) {
 			break

@@ -93,7 +93,8 @@ func (h *Host[M, E]) moveForward(stores []Store) (count int) {
 			others = append(others, w)
 		}
 	}
-	old, moved := h.writes, append(needed, others...)
+	old := h.writes
+	moved := append(needed, others...)
 	prefixWith := func(oldPrefix int) (length int) {
 		for _, w := range old[:oldPrefix] {
 			length = max(length, slices.Index(moved, w)+1)
@@ -144,7 +145,9 @@ func (h *Host[M, E]) completeOutOfOrder(position uint64) {
 	}
 	chosen := h.writes[position]
 	for _, w := range h.writes[:position] {
-		w.disk, w.stores, w.lent = chosen.disk, 0, nil
+		w.disk = chosen.disk
+		w.stores = 0
+		w.lent = nil
 	}
 	copy(h.writes[1:], h.writes[:position])
 	h.writes[0] = chosen

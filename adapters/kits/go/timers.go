@@ -71,7 +71,8 @@ func (h *Host[M, E]) watchTimer(event protocol.Event, work func()) {
 	setsCounter := event.Type == "election_timeout" || event.Type == "contact_lost" || event.Type == "custom"
 	if h.swapElapsed == nil || h.node == nil || setsCounter {
 		tickKeptTimer = false
-		if work(); h.swapElapsed != nil && !(tickKeptTimer && h.elapsed() > 0) {
+		work()
+		if h.swapElapsed != nil && !(tickKeptTimer && h.elapsed() > 0) {
 			h.out.ElectionTimer = "unknown"
 		}
 		return
@@ -81,7 +82,8 @@ func (h *Host[M, E]) watchTimer(event protocol.Event, work func()) {
 	work()
 	if after := h.swapElapsed(h.node, before); after != max(before, 1) {
 		h.swapElapsed(h.node, after)
-		if h.out.ElectionTimer = "unknown"; after == 0 {
+		h.out.ElectionTimer = "unknown"
+		if after == 0 {
 			h.out.ElectionTimer = "reset"
 		}
 	}

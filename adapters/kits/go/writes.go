@@ -1,8 +1,14 @@
-// The queue of writes between what a node has saved and what is durable.
+// This file is the queue of writes between what a Raft library under test has saved and what is
+// durable. The checker raft-ref completes the oldest write with its event "persist", or crashes the
+// server first. A Host is that server's simulated environment, and its node is the adapter's
+// wrapper around the library.
 //
 // A blocking Sync is simulated without a thread. The node runs to the end of its event, but the
 // messages after the Sync stay with the write, and the write completes before the next event. So a
 // crash in between looks from outside exactly like a crash during the Sync.
+//
+// A sole voter needs care, since it elects itself and commits without any message. Its memory may
+// run ahead of its disk as long as it has not revealed that term or commit to anybody.
 
 package kit
 
@@ -66,8 +72,10 @@ func (h *Host[M, E]) save(next Disk[E], stores Store) {
 	}
 	w := h.lastWrite()
 	h.saved, h.stale, h.isWriteOpen = next, h.stale&^stores, h.joinsWrites()
-	if w.disk = h.stored(); h.diskFaults != 0 {
-		w.stores, w.after = w.stores|stores, min(max(h.blocking, h.ordered), len(h.writes)-1)
+	w.disk = h.stored()
+	if h.diskFaults != 0 {
+		w.stores = w.stores | stores
+		w.after = min(max(h.blocking, h.ordered), len(h.writes)-1)
 	}
 }
 
@@ -77,12 +85,15 @@ func (h *Host[M, E]) saveLog(next Disk[E], stores Store, from uint64) {
 	if next.Damage != nil && from <= next.Damage.Index {
 		next.Damage = nil
 	} else if next.Damage != nil {
-		h.stale, h.hole = h.stale|LogStore, next.Damage.Index
+		h.stale = h.stale | LogStore
+		h.hole = next.Damage.Index
 	}
 	if h.hole == 0 || from <= h.hole {
-		h.hole, stores = 0, stores|LogStore
+		h.hole = 0
+		stores = stores | LogStore
 	}
-	if h.save(next, stores); h.diskFaults != 0 {
+	h.save(next, stores)
+	if h.diskFaults != 0 {
 		h.lastWrite().from = min(h.lastWrite().from, from)
 	}
 }
@@ -110,7 +121,8 @@ func (h *Host[M, E]) saveQuietly(next Disk[E], stores Store) {
 
 // block lets the server wait for this number of writes.
 func (h *Host[M, E]) block(writes int) {
-	h.blocking, h.hasSynced = writes, true
+	h.blocking = writes
+	h.hasSynced = true
 	for _, w := range h.writes[:writes] {
 		w.lent = nil
 	}
@@ -121,7 +133,8 @@ func (h *Host[M, E]) closeWrite() {
 	if h.isAtomic {
 		panic(protocol.AdapterError("nothing can wait for the disk inside Atomically: move that call after it"))
 	}
-	if h.isWriteOpen = false; len(h.writes) == 0 {
+	h.isWriteOpen = false
+	if len(h.writes) == 0 {
 		h.durable = h.stored()
 	}
 }
@@ -147,7 +160,9 @@ func (h *Host[M, E]) callAfter(writes int, c callback[M]) {
 // completeWrite makes the oldest write durable, and releases the work that has waited for it.
 func (h *Host[M, E]) completeWrite() {
 	w := h.writes[0]
-	h.writes, h.durable, h.blocking = h.writes[1:], w.disk, max(h.blocking-1, 0)
+	h.writes = h.writes[1:]
+	h.durable = w.disk
+	h.blocking = max(h.blocking-1, 0)
 	h.ordered = max(h.ordered-1, 0)
 	for _, later := range h.writes {
 		later.after = max(later.after-1, 0)
@@ -164,7 +179,8 @@ func (h *Host[M, E]) completeWrite() {
 // pause lets the work of the next events gather in one batch.
 func (h *Host[M, E]) pause() {
 	if h.hasSlowDisk && !h.isPaused() {
-		h.writes, h.isWriteOpen = append(h.writes, &write[M, E]{disk: h.stored(), isPause: true, from: noEntry}), false
+		h.writes = append(h.writes, &write[M, E]{disk: h.stored(), isPause: true, from: noEntry})
+		h.isWriteOpen = false
 	}
 }
 

@@ -97,7 +97,8 @@ type request struct {
 
 // send encodes and records a request.
 func send(conn link, method string, args interface{}) request {
-	data, value := encode(args), reflect.ValueOf(args)
+	data := encode(args)
+	value := reflect.ValueOf(args)
 	if !isVirtual { // another thread may change the log that args shares its memory with
 		value = reflect.New(value.Type())
 		decode(data, value.Interface())
@@ -137,7 +138,8 @@ func (node *life) handle(asked request) (response, reflect.Value) {
 	handler.Func.Call([]reflect.Value{node.raft, args, reply})
 	data := encode(reply.Interface())
 	locked(func() {
-		text, place := message(reply, &node.items), name(placeOf(handler.Func.Pointer()))
+		text := message(reply, &node.items)
+		place := name(placeOf(handler.Func.Pointer()))
 		record("handled", `"call":%d,"v":%s,"at":%s`, call, text, place)
 	})
 	return response{call, data}, reply

@@ -1,7 +1,10 @@
-// This file starts, crashes and calls the student's Raft servers, in the runs that the hook steers
-// itself, in place of the lab's tester (see calls.go).
+// This file starts, crashes and calls the servers of a student's solution of the MIT 6.5840 Raft
+// lab. It serves the steered runs, in which this package, the hook, takes the place of the lab's
+// tester.
 //
-// The lab's signatures differ from year to year, so all calls use reflection.
+// A life is a server from one start to the next crash, and the persister is the lab's simulated
+// disk. The lab's signatures differ from year to year, so all calls use reflection. mu is the
+// hook's global lock.
 
 package raftrefhook
 
@@ -103,7 +106,9 @@ func (c *cluster) restart(server int, downtime time.Duration) {
 	if node.raft.Kind() == reflect.Ptr {
 		crashed[node.raft.Pointer()] = true
 	}
-	isForgetful, isAbsent, sceneEnd := c.isForgetful, c.absent[server], c.sceneEnd
+	isForgetful := c.isForgetful
+	isAbsent := c.absent[server]
+	sceneEnd := c.sceneEnd
 	go func() {
 		persister := NewPersister()
 		if !isForgetful {
@@ -156,7 +161,8 @@ func (node *life) invoke(method string, values ...interface{}) (results []reflec
 	}
 	args := make([]reflect.Value, len(values))
 	for i, value := range values {
-		if args[i] = reflect.ValueOf(value); !args[i].Type().ConvertibleTo(function.Type().In(i)) {
+		args[i] = reflect.ValueOf(value)
+		if !args[i].Type().ConvertibleTo(function.Type().In(i)) {
 			giveUp("the method " + method + " does not have the lab's parameters")
 		}
 		args[i] = args[i].Convert(function.Type().In(i))

@@ -1,4 +1,5 @@
-// This file compresses the log entries in recorded messages.
+// This file compresses the log entries in the recording of a run of the MIT 6.5840 Raft lab, which
+// the checker raft-ref compares with the rules of Raft.
 //
 // Leaders resend the same entries thousands of times. So an entry is recorded once, as a numbered
 // item, and a message lists ranges of numbers: [[1,3],[7,7]] stands for the items 1, 2, 3 and 7.
@@ -26,7 +27,8 @@ type itemTable struct {
 // caller holds the global lock mu.
 func (table *itemTable) ranges(list reflect.Value) string {
 	if table.numbers == nil {
-		table.numbers, table.base = map[interface{}]int64{}, lastItem
+		table.numbers = map[interface{}]int64{}
+		table.base = lastItem
 		lastItem += maxLines
 	}
 	found := table.numbered(list, false)
@@ -48,7 +50,8 @@ func (table *itemTable) numbered(list reflect.Value, isAnew bool) (ranges []stri
 		} else {
 			key = asJSON(element, 1, nil)
 		}
-		n, isKnown := last+1, true
+		n := last + 1
+		isKnown := true
 		if next := int(last - table.base); i == 0 || next >= len(table.keys) || table.keys[next] != key {
 			n, isKnown = table.numbers[key]
 		}
@@ -61,7 +64,8 @@ func (table *itemTable) numbered(list reflect.Value, isAnew bool) (ranges []stri
 		if i == 0 {
 			first = n
 		} else if n != last+1 {
-			ranges, first = append(ranges, fmt.Sprintf("[%d,%d]", first, last)), n
+			ranges = append(ranges, fmt.Sprintf("[%d,%d]", first, last))
+			first = n
 		}
 		last = n
 	}

@@ -1,5 +1,8 @@
-// This file replaces the lab's network in the runs that the hook steers itself (steer.go). It carries
-// the RPCs between the student's servers, and may delay, lose or duplicate them.
+// This file carries the RPCs between the servers of a student's solution of the MIT 6.5840 Raft
+// lab, in the runs in which raft-ref injects its own faults (steer.go).
+//
+// It replaces the lab's network. Each RPC is recorded, and becomes a flight, which the cluster's
+// carry may delay, lose or duplicate. A life is a server from one start to the next crash.
 
 package raftrefhook
 
@@ -78,7 +81,8 @@ func (c *cluster) deliver(sent flight, asked request) interface{} {
 
 // hasField reports whether fits is true for any exported field of a struct, at any depth.
 func hasField(value reflect.Value, fits func(reflect.Value) bool) bool {
-	if value = concrete(value); value.Kind() != reflect.Struct {
+	value = concrete(value)
+	if value.Kind() != reflect.Struct {
 		return fits(value)
 	}
 	for i := 0; i < value.NumField(); i++ {

@@ -40,7 +40,8 @@ func (c *cluster) scenes() {
 // all servers on another after the fault has ended.
 func (c *cluster) scene(title string, minority []int, inject func([]int)) bool {
 	locked(func() {
-		c.absent, c.sceneEnd = map[int]bool{}, make(chan struct{})
+		c.absent = map[int]bool{}
+		c.sceneEnd = make(chan struct{})
 		for _, server := range minority {
 			c.absent[server] = true
 		}
@@ -104,7 +105,8 @@ func (c *cluster) control() {
 	}
 	goOn()
 	locked(func() {
-		c.absent, c.isForgetful = map[int]bool{c.leader: true}, true
+		c.absent = map[int]bool{c.leader: true}
+		c.isForgetful = true
 		c.silence([]int{c.leader})
 		for server := range c.lives {
 			if server != c.leader {

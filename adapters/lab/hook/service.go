@@ -1,6 +1,8 @@
-// This file is the application above each of the student's servers, where the hook replaces the lab's
-// tester (steer.go). It proposes commands, reads the apply channel, takes snapshots, and checks the
-// order of applied entries.
+// This file is the application above each server of a student's solution of the MIT 6.5840 Raft
+// lab, in the runs in which raft-ref replaces the lab's tester (steer.go). It proposes commands,
+// reads the apply channel, takes snapshots, and checks the order of applied entries.
+//
+// A life is a server from one start to the next crash, and mu is the global lock of the run.
 
 package raftrefhook
 
@@ -43,7 +45,8 @@ func (c *cluster) propose(count int) {
 		if !c.isUp(server) || node.isStarting {
 			continue
 		}
-		node, first := node, c.lastCommand+1
+		node := node
+		first := c.lastCommand + 1
 		node.isStarting = true
 		c.lastCommand += count
 		go func() {
@@ -111,7 +114,8 @@ func (c *cluster) execute(node *life, value reflect.Value, line int) {
 	if !indexField.IsValid() || !command.IsValid() {
 		giveUp("ApplyMsg lacks the lab's fields Command and CommandIndex")
 	}
-	index, isCommand := asInt(indexField), !valid.IsValid() && !isTrue(isOldSnapshot) || isTrue(valid)
+	index := asInt(indexField)
+	isCommand := !valid.IsValid() && !isTrue(isOldSnapshot) || isTrue(valid)
 	var snapshot []byte
 	locked(func() {
 		isNext := index == node.applied+1
@@ -156,7 +160,8 @@ func (c *cluster) install(node *life, value reflect.Value, line int) {
 	indexField := field(value, "SnapshotIndex")
 	term := field(value, "SnapshotTerm")
 	data := field(value, "Snapshot")
-	index, snapshot := asInt(indexField), []byte(nil)
+	index := asInt(indexField)
+	snapshot := []byte(nil)
 	if data.IsValid() {
 		snapshot, _ = data.Interface().([]byte)
 	}

@@ -1,5 +1,6 @@
-// This file is the main program of a steered run: the hook replaces the lab's tester, runs a cluster
-// of the student's servers, and injects faults itself.
+// This file is the main program of a steered run of a student's solution of the MIT 6.5840 Raft
+// lab. In such a run, this package replaces the lab's tester, runs a cluster of the student's
+// servers, and injects faults itself.
 //
 // A calm run has no faults. A faulty run has phases of random faults, after which all servers must
 // agree on a new command. raft-ref checks the recorded messages afterwards, and learns of other
@@ -68,7 +69,9 @@ func newCluster(construct reflect.Value, isCalm bool) *cluster {
 	})
 	c.network = newNetwork(c, servers, 300*time.Millisecond)
 	c.lives, c.highest, c.lastLine = make([]*life, servers), make([]int, servers), make([]int, servers)
-	c.indexOf, c.commands, c.lastCommand = map[int]int{}, map[int]interface{}{}, 100
+	c.indexOf = map[int]int{}
+	c.commands = map[int]interface{}{}
+	c.lastCommand = 100
 	for range c.lives {
 		c.persisters = append(c.persisters, NewPersister())
 	}
@@ -121,7 +124,8 @@ func (c *cluster) faultyRun() {
 // measureUnit estimates the solution's election timeout as the time until its first message. Faults
 // are scaled by that unit: a first RequestVote after 800 ms raises it from 300 ms to about 800 ms.
 func (c *cluster) measureUnit() {
-	start, isWaiting := time.Now(), true
+	start := time.Now()
+	isWaiting := true
 	for isWaiting && time.Since(start) < 2*time.Second {
 		time.Sleep(tick)
 		locked(func() { isWaiting = c.firstSend.IsZero() })
@@ -161,10 +165,12 @@ func (c *cluster) phase(hasPauses bool) {
 func (c *cluster) agree() bool {
 	var first int
 	locked(func() { first = c.lastCommand + 1 })
-	start, isAgreed := time.Now(), false
+	start := time.Now()
+	isAgreed := false
 	for turn := 0; !isAgreed && time.Since(start) < agreementTimeout && !isClosed(); turn++ {
 		locked(func() {
-			if isAgreed = c.haveApplied(first); !isAgreed && turn%10 == 0 {
+			isAgreed = c.haveApplied(first)
+			if !isAgreed && turn%10 == 0 {
 				c.propose(1)
 			}
 		})
@@ -197,10 +203,12 @@ func (c *cluster) explainStall() {
 	var applied []int
 	for _, node := range c.lives {
 		applied = append(applied, node.applied)
-		oldest, what := time.Now().Add(-stuckAfter), ""
+		oldest := time.Now().Add(-stuckAfter)
+		what := ""
 		for since, method := range node.busy {
 			if since.Before(oldest) {
-				oldest, what = *since, method
+				oldest = *since
+				what = method
 			}
 		}
 		if what != "" && !node.isDown {

@@ -1,8 +1,10 @@
-// This file records one of the lab's own tests, so that its messages can be checked against the rules
-// of Raft. raft-ref edits a copy of the lab's sources to call the exported functions.
+// This file records one of the MIT 6.5840 Raft lab's own tests of a student's solution, so that the
+// checker raft-ref can compare its messages with the rules of Raft. raft-ref edits a copy of the
+// lab's sources to call the exported functions. A life is a server from one start to the next
+// crash.
 //
-// The test keeps its own network. Each RPC crosses it in an envelope with an id, so that its sending,
-// delivery, reply and return can be matched without knowing how that network works.
+// The test keeps its own network. Each RPC crosses it in an envelope with an id, so that its
+// sending, delivery, reply and return can be matched without knowing how that network works.
 
 package raftrefhook
 
@@ -24,11 +26,13 @@ func Tap(variable interface{}) {
 	construct := reflect.ValueOf(slot.Interface())
 	positions := parametersOf(slot.Type())
 	if isVirtual { // short pauses stand in for the jitter of real threads
-		pauses.chance, pauses.longest = 0.05, time.Millisecond
+		pauses.chance = 0.05
+		pauses.longest = time.Millisecond
 		applyPauses()
 	}
 	slot.Set(reflect.MakeFunc(slot.Type(), func(args []reflect.Value) (results []reflect.Value) {
-		server, persister := asInt(args[positions.me]), args[positions.persister].Interface()
+		server := asInt(args[positions.me])
+		persister := args[positions.persister].Interface()
 		isEmpty := !hasRaftState(persister)
 		var node *life
 		locked(func() {

@@ -1,5 +1,9 @@
-// This file delays and stops the goroutines of the Raft. In virtual time, ../virtual/scheduler.go
-// leaves the delays to the scheduler of raft-ref's kit for goroutines.
+// This file delays and stops the goroutines of a student's solution of the MIT 6.5840 Raft lab.
+// Random delays expose races, and the goroutines of a crashed server must not run on.
+//
+// The checker raft-ref edits a copy of the solution to call Pause. In virtual time,
+// ../virtual/scheduler.go replaces the two functions below, and leaves the delays to a seeded
+// scheduler.
 
 package raftrefhook
 

@@ -1,6 +1,8 @@
-// This file converts RPC arguments and replies to JSON for the recording of a run. Students define
-// their own message types, so the conversion uses reflection. Bytes and long strings are replaced by
-// digests, to keep the recording small.
+// This file converts the RPC arguments and replies of a solution of the MIT 6.5840 Raft lab to
+// JSON, for the recording that the checker raft-ref compares with the rules of Raft.
+//
+// Students define their own message types, so the conversion uses reflection. Bytes and long
+// strings are replaced by digests, to keep the recording small.
 
 package raftrefhook
 
@@ -24,7 +26,8 @@ const (
 // message returns a request or a reply as a JSON object. A list of structs, such as log entries,
 // becomes ranges of their numbers in the sender's table of items. The caller holds mu.
 func message(value reflect.Value, items *itemTable) string {
-	if value = concrete(value); value.Kind() != reflect.Struct {
+	value = concrete(value)
+	if value.Kind() != reflect.Struct {
 		return `{"value":` + asJSON(value, 1, nil) + "}"
 	}
 	return asJSON(value, 0, items)
@@ -40,7 +43,8 @@ func concrete(value reflect.Value) reflect.Value {
 
 // asJSON returns any value as JSON. If items is nil, lists of structs are written in full.
 func asJSON(value reflect.Value, depth int, items *itemTable) string {
-	if value = concrete(value); !value.IsValid() || depth > maxDepth {
+	value = concrete(value)
+	if !value.IsValid() || depth > maxDepth {
 		return "null"
 	}
 	var parts []string

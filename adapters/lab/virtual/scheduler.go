@@ -41,7 +41,8 @@ func init() {
 // Loop is called at the start of each iteration of the loop at place, such as "raft.go:80". The
 // scheduler thus also sees a busy loop that takes no lock.
 func Loop(place string) {
-	latestLoop, latestTurn = place, scheduler.Now()
+	latestLoop = place
+	latestTurn = scheduler.Now()
 	scheduler.Turn()
 }
 

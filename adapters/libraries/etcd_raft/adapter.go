@@ -39,7 +39,8 @@ func (withoutInfo) Warningf(string, ...any) {}
 // start reads the options of a cluster, and returns the adapter's capabilities with a constructor
 // for its servers.
 func start(cluster Cluster) (Adapter, error) {
-	byID, hasPreVote := map[uint64]*settings{}, false
+	byID := map[uint64]*settings{}
+	hasPreVote := false
 	var o *options
 	for _, id := range cluster.Nodes {
 		o = &options{id: id, cluster: cluster}
@@ -47,10 +48,12 @@ func start(cluster Cluster) (Adapter, error) {
 		if err != nil {
 			return Adapter{}, err
 		}
-		byID[id], hasPreVote = s, hasPreVote || s.config.PreVote
+		byID[id] = s
+		hasPreVote = hasPreVote || s.config.PreVote
 	}
 	adapter := byID[1].declarations(hasPreVote)
-	adapter.Settings, adapter.SimulationSpeed = o.declared, 60_000
+	adapter.Settings = o.declared
+	adapter.SimulationSpeed = 60_000
 	adapter.ElectionTimeouts = sampleTimeouts(cluster.Nodes)
 	adapter.NewServer = func(id uint64, snapshot Position) Server { return newServer(byID[id], cluster.Voters, snapshot) }
 	return adapter, nil

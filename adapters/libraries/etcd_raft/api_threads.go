@@ -1,5 +1,7 @@
 // This file wraps the parts of a message that came with the storage threads of etcd's Raft library
-// 3.6. For 3.5, the build replaces it with api/3.5/api_threads.go.
+// 3.6. The adapter, through which the checker raft-ref drives that library, uses these helpers so
+// that its other files compile with every version. For 3.5, the build replaces this file with
+// api/3.5/api_threads.go.
 
 package main
 

@@ -1,5 +1,9 @@
-// This file checks what etcd's Raft library promises about timers, elections and the leader that it
-// names. promises.go observes the calls, and reports to raft-ref.
+// This file checks what the documentation of etcd's Raft library promises about timers, elections
+// and the leader that it names.
+//
+// The checks run after every call of a node that the checker raft-ref drives. An observation is
+// that call, with the node's state before and after it and the messages that it has sent. require
+// reports a broken promise to raft-ref. get reads a protobuf field in any version of the library.
 
 package main
 
@@ -102,7 +106,8 @@ func (s *server) checkTimer(o *observation) {
 }
 
 func (s *server) checkAnswer(o *observation) {
-	kind, commit := choose(o.kind == pb.MsgHeartbeat, pb.MsgHeartbeatResp, pb.MsgAppResp), uint64(0)
+	kind := choose(o.kind == pb.MsgHeartbeat, pb.MsgHeartbeatResp, pb.MsgAppResp)
+	commit := uint64(0)
 	if m := s.pending(o, kind, o.from); m != nil && o.lastSent(kind, o.from) == nil {
 		o.sent = append(o.sent, pass(m))
 	}
@@ -171,7 +176,8 @@ func (s *server) checkCampaign(o *observation) {
 
 // checkVoteRequests checks a call that has begun a round of votes or pre-votes.
 func (s *server) checkVoteRequests(o *observation) {
-	isPreVote, isTransfer := o.after.RaftState == raft.StatePreCandidate, o.kind == pb.MsgTimeoutNow
+	isPreVote := o.after.RaftState == raft.StatePreCandidate
+	isTransfer := o.kind == pb.MsgTimeoutNow
 	if !isPreVote && o.after.RaftState != raft.StateCandidate || o.keepsRole() && (o.kind != pb.MsgHup || len(o.sent) == 0) {
 		return
 	}

@@ -1,5 +1,9 @@
-// This file checks what etcd's Raft library promises about Ready, the work that it hands to the
-// application. promises.go reports a broken promise to raft-ref.
+// This file checks what the documentation of etcd's Raft library promises about Ready, the work
+// that it hands to the application.
+//
+// A server is a node with such an application, as the checker raft-ref drives it. Its monitor has
+// what earlier Readys have told the application, and current has the node's real state. require
+// reports a broken promise to raft-ref. get reads a protobuf field in any version of the library.
 
 package main
 
@@ -38,8 +42,11 @@ var (
 // checkReady checks a Ready that was just taken. It may look empty if the node had responses to itself.
 func (s *server) checkReady(ready raft.Ready, hadResponses bool) {
 	s.refreshView()
-	status, told := &s.current, &s.monitor
-	hard, hasHard, hasSnapshot := status.hardState, !raft.IsEmptyHardState(ready.HardState), !raft.IsEmptySnap(ready.Snapshot)
+	status := &s.current
+	told := &s.monitor
+	hard := status.hardState
+	hasHard := !raft.IsEmptyHardState(ready.HardState)
+	hasSnapshot := !raft.IsEmptySnap(ready.Snapshot)
 	items := len(ready.Entries) + len(ready.CommittedEntries) + len(ready.Messages) + len(ready.ReadStates)
 	s.require(hasReady, ready.SoftState != nil || hasHard || hasSnapshot || items > 0 || hadResponses, "a Ready is empty")
 	if (ready.SoftState != nil) != (status.SoftState != told.soft) || ready.SoftState != nil && *ready.SoftState != status.SoftState {
@@ -53,13 +60,15 @@ func (s *server) checkReady(ready raft.Ready, hadResponses bool) {
 	if hard.term != told.hard.term { // the entries may be an earlier leader's
 		told.handedOut = Position{}
 	} else if len(ready.Entries) > 0 {
-		first, last := get(ready.Entries[0].Index), ready.Entries[len(ready.Entries)-1]
+		first := get(ready.Entries[0].Index)
+		last := ready.Entries[len(ready.Entries)-1]
 		s.require(writesOnce, first > told.handedOut.Index || s.termAt(told.handedOut.Index) != told.handedOut.Term,
 			"entry %d is handed out again", first)
 		told.handedOut = Position{Index: get(last.Index), Term: get(last.Term)}
 	}
 	s.checkSharing(ready)
-	told.soft, told.hard = status.SoftState, hard
+	told.soft = status.SoftState
+	told.hard = hard
 	if len(ready.CommittedEntries) > 0 {
 		s.checkCommitted(ready.CommittedEntries)
 	}
@@ -89,7 +98,9 @@ func (s *server) checkClipped(entries []pbEntry) {
 }
 
 func (s *server) checkCommitted(entries []pbEntry) {
-	limit, size, applying := s.config.MaxCommittedSizePerReady, encodedSize(entries), uint64(0)
+	limit := s.config.MaxCommittedSizePerReady
+	size := encodedSize(entries)
+	applying := uint64(0)
 	if limit == 0 {
 		limit = s.config.MaxSizePerMsg
 	}
@@ -115,7 +126,8 @@ func (m *monitor) noteApplied(entries []pbEntry) {
 
 // checkIdle checks a node that offers no Ready.
 func (s *server) checkIdle() {
-	status, told := &s.current, &s.monitor
+	status := &s.current
+	told := &s.monitor
 	hard := status.hardState
 	s.require(appliedIndex, status.applied == told.applied, "Status.Applied is %d, not %d", status.applied, told.applied)
 	s.require(hasReady, status.SoftState == told.soft && hard == told.hard, "a new state is not handed out")

@@ -1,5 +1,10 @@
-// This file checks what etcd's Raft library promises about a leader's replication: the Progress of
-// each follower, and flow control. promises.go observes the calls, and reports to raft-ref.
+// This file checks what the documentation of etcd's Raft library promises about a leader's
+// replication: the Progress of each follower, and flow control.
+//
+// The checks run after every call of a node that the checker raft-ref drives. An observation is
+// that call, with the node's state before and after it and the messages that it has sent. The
+// monitor keeps its own count of the appends in flight. require reports a broken promise to
+// raft-ref.
 
 package main
 
@@ -182,7 +187,8 @@ func (f followerStep) rejectsProbe() bool {
 func (f followerStep) transition() (state tracker.StateType, lowest, highest uint64) {
 	old, next := f.old, f.old.Next
 	state = old.State
-	isNew, reconnects := f.isAck() && f.index > old.Match, f.index+1 >= f.after.first
+	isNew := f.isAck() && f.index > old.Match
+	reconnects := f.index+1 >= f.after.first
 	if isBefore36 {
 		reconnects = f.index >= old.PendingSnapshot
 	}
@@ -193,21 +199,25 @@ func (f followerStep) transition() (state tracker.StateType, lowest, highest uin
 		// The reply to a request of an earlier term looks the same, so the probe may go on unchanged.
 	case state == tracker.StateProbe && (isNew || f.isAck() && f.index == old.Match && !isBefore36),
 		state == tracker.StateSnapshot && isNew && reconnects:
-		state, next = tracker.StateReplicate, f.index+1
+		state = tracker.StateReplicate
+		next = f.index + 1
 	case f.isAck():
 		next = max(next, f.index+1)
 	case state == tracker.StateReplicate && (f.input == pb.MsgUnreachable || f.input == pb.MsgAppResp && f.index > old.Match),
 		state == tracker.StateSnapshot && f.input == pb.MsgSnapStatus && f.isRejection:
-		state, next = tracker.StateProbe, old.Match+1
+		state = tracker.StateProbe
+		next = old.Match + 1
 	case state == tracker.StateSnapshot && f.input == pb.MsgSnapStatus:
-		state, next = tracker.StateProbe, max(old.Match, old.PendingSnapshot)+1
+		state = tracker.StateProbe
+		next = max(old.Match, old.PendingSnapshot) + 1
 	}
 	return state, next, next
 }
 
 // checkFlow checks the new appends for a follower, and returns its flow after them.
 func (s *server) checkFlow(f followerStep, open flow) flow {
-	state, window := f.new.State, s.config.MaxInflightMsgs
+	state := f.new.State
+	window := s.config.MaxInflightMsgs
 	switch {
 	case state != f.old.State, state == tracker.StateProbe && (f.isReply() || f.kind == pb.MsgBeat || f.input == pb.MsgUnreachable):
 		open = flow{}

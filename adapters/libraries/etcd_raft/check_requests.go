@@ -1,6 +1,9 @@
-// This file checks what etcd's Raft library promises about the application's requests: proposals,
-// changes, transfers, Status and invalid messages. promises.go observes the calls, and reports to
-// raft-ref.
+// This file checks what the documentation of etcd's Raft library promises about the application's
+// requests: proposals, changes, transfers, Status and invalid messages.
+//
+// A server is a node with its application, as the checker raft-ref drives it. An observation is one
+// call of the node, with its state before and after it and the messages that it has sent. require
+// reports a broken promise to raft-ref.
 
 package main
 
@@ -123,7 +126,8 @@ func (s *server) countChangesAfter(index uint64) int {
 }
 
 func (s *server) checkTransfer(o *observation) {
-	target, actual := o.before.transferee, o.after.transferee
+	target := o.before.transferee
+	actual := o.after.transferee
 	if o.kind == pb.MsgTransferLeader && (o.term == 0 || o.term == o.before.term) && o.before.isVoter(o.from) {
 		target = o.from
 	}
@@ -141,8 +145,10 @@ func (s *server) checkTransfer(o *observation) {
 // checkStatus compares Status with the node's fields, and then overwrites the result.
 func (s *server) checkStatus() {
 	defer s.refreshView()
-	status, actual := s.node.Status(), s.tracker()
-	before, config := encoding(s.raw), status.Config
+	status := s.node.Status()
+	actual := s.tracker()
+	before := encoding(s.raw)
+	config := status.Config
 	s.require(statusAutoLeave, config.AutoLeave == actual.AutoLeave, "Status.Config.AutoLeave is %t, but the node has %t", config.AutoLeave, actual.AutoLeave)
 	config.AutoLeave = actual.AutoLeave
 	s.require(statusIsCurrent, config.String() == actual.Config.String(), "Config is %v, not %v", config, actual.Config)
@@ -185,7 +191,8 @@ var invalidKinds = map[string]error{
 // stepInvalid passes messages that the node must refuse. Their later term shows if it does not.
 func (s *server) stepInvalid() {
 	defer s.refreshView()
-	term, nonMember := get(s.raw.BasicStatus().Term), uint64(len(s.nodes)+1)
+	term := get(s.raw.BasicStatus().Term)
+	nonMember := uint64(len(s.nodes) + 1)
 	before := encoding(s.raw)
 	_ = s.node.Step(pass[pb.Message](nil))
 	s.require(invalidMessages, encoding(s.raw) == before, "an empty message has an effect")

@@ -1,6 +1,10 @@
 // This file declares the custom events of the adapter, the program through which the checker
 // raft-ref drives etcd's Raft library one event at a time. They are the calls and faults that
 // raft-ref has no standard event for. Saved runs contain their names and arguments.
+//
+// An event that is Like a standard event is checked as that event. One that Arms prepares a later
+// fault. A ListedOnly event comes only when the server lists it as due or offered. A separate node
+// is one outside the cluster, made for a single test.
 
 package main
 

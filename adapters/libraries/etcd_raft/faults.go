@@ -20,7 +20,8 @@ type faultyStorage struct {
 }
 
 func (f faultyStorage) InitialState() (hard pbHardState, conf pbConfState, err error) {
-	if err = f.server.readError("InitialState"); err != nil {
+	err = f.server.readError("InitialState")
+	if err != nil {
 		return hard, conf, err
 	}
 	return f.storage.InitialState()
@@ -62,7 +63,8 @@ func (f faultyStorage) Entries(low, high, maxSize uint64) ([]pbEntry, error) {
 }
 
 func (f faultyStorage) Snapshot() (snapshot pbSnapshot, err error) {
-	if err = f.server.readError("Snapshot"); err != nil {
+	err = f.server.readError("Snapshot")
+	if err != nil {
 		return snapshot, err
 	}
 	if f.server.faults.delaysSnapshot {

@@ -35,7 +35,8 @@ func configureRuntime() {
 
 // collectGarbage runs the collector if the heap has grown enough. Call it between events.
 func collectGarbage() {
-	if heapChecks++; heapChecks%32 != 0 { // measuring the heap is too slow for each event
+	heapChecks++
+	if heapChecks%32 != 0 { // measuring the heap is too slow for each event
 		return
 	}
 	metrics.Read(heap)

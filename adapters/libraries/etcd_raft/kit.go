@@ -1,4 +1,7 @@
-// This file has short names for the types of the kit, which the build adds.
+// This file gives short names to the types of raft-ref's kit for Go, for the adapter through which
+// that checker drives etcd's Raft library. The kit, which the build adds, has the protocol between
+// the two: the Event that raft-ref sends to a server, and the Outputs and the State that it gets
+// back.
 
 package main
 

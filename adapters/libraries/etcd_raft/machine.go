@@ -59,7 +59,8 @@ func (s *server) applyChange(change pb.ConfChangeI) {
 	wasMember := s.tracker().Progress[s.config.ID] != nil
 	s.do(call{kind: callApplyChange}, func() { s.machine.conf = s.node.ApplyConfChange(change) })
 	if wasMember && s.tracker().Progress[s.config.ID] == nil {
-		s.wasRemoved, s.awaitsNewLeader = true, s.usesNode
+		s.wasRemoved = true
+		s.awaitsNewLeader = s.usesNode
 	}
 	if s.leads() && membersOf(s.machine.conf).IsSoleVoter(s.config.ID) {
 		// They would wait for a heartbeat's reply. The documentation of ReadIndex allows such a loss.
@@ -96,7 +97,8 @@ func (s *server) restore(snapshot pbSnapshot) {
 		s.overtaken = append(s.overtaken, late)
 	}
 	last := lastIncluded(snapshot)
-	s.machine, s.out.Restored = machineIn(snapshot), &last
+	s.machine = machineIn(snapshot)
+	s.out.Restored = &last
 }
 
 // compact takes a snapshot of all applied entries, and discards those up to index.

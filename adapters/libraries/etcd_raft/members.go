@@ -103,7 +103,8 @@ func (s *server) lastMembers() Members { return s.inMemory().MembersAt(math.MaxU
 // changeTo returns the change from the last configuration to another, or nil if one entry cannot
 // express it.
 func (s *server) changeTo(wanted Members, context []byte) pb.ConfChangeI {
-	old, change := s.lastMembers(), &pb.ConfChangeV2{Context: context}
+	old := s.lastMembers()
+	change := &pb.ConfChangeV2{Context: context}
 	var single pb.ConfChangeI
 	for _, each := range old.ChangesTo(wanted) {
 		single = changeV1(changeTypes[each.To], each.ID, context)

@@ -63,7 +63,8 @@ func (s *server) annotationOf(m pbMessage, received uint64) (noted annotation) {
 // encodeAll converts the messages for other servers to raft-ref's form, without duplicates.
 // annotations[i], if it exists, belongs to messages[i].
 func (s *server) encodeAll(messages []pbMessage, annotations []annotation) []Message {
-	encoded, seen := []Message{}, map[string]bool{}
+	encoded := []Message{}
+	seen := map[string]bool{}
 	for i, m := range messages {
 		if to := get(m.To); to == s.config.ID || to == appendThread || to == applyThread {
 			continue
@@ -103,7 +104,10 @@ func (s *server) deliver(payload string) {
 
 // describe returns the kind and the fields of a message in the terms of the paper.
 func (s *server) describe(m pbMessage, noted annotation) (kind string, fields Fields) {
-	term, index, logTerm, ok := get(m.Term), get(m.Index), get(m.LogTerm), !get(m.Reject)
+	term := get(m.Term)
+	index := get(m.Index)
+	logTerm := get(m.LogTerm)
+	ok := !get(m.Reject)
 	switch get(m.Type) {
 	case pb.MsgPreVote:
 		return "raft.PreVote", Fields{"term": term, "last_log_index": index, "last_log_term": logTerm}

@@ -63,7 +63,8 @@ var _, hasForgetLeader = any(&raft.RawNode{}).(forgetter)
 type rawNode struct{ *raft.RawNode }
 
 func (n rawNode) nextReady() (ready raft.Ready, exists bool) {
-	if exists = n.HasReady(); exists {
+	exists = n.HasReady()
+	if exists {
 		ready = n.Ready()
 	}
 	return ready, exists

@@ -189,14 +189,17 @@ func (s *server) observe(c call, work func() error) error {
 	if c.kind == pb.MsgVoteResp || c.kind == pb.MsgPreVoteResp {
 		o.votes = maps.Clone(s.tracker().Votes)
 	}
-	queued, responses, elapsed := len(s.unsent()), len(s.unsentResponses()), s.electionElapsed()
+	queued := len(s.unsent())
+	responses := len(s.unsentResponses())
+	elapsed := s.electionElapsed()
 	isMarked := !c.isTick && *elapsed == 0
 	if isMarked { // so that a reset shows
 		*elapsed = 1
 	}
 	o.err = work()
 	s.refreshView()
-	if o.resetsTimer = *elapsed == 0; isMarked {
+	o.resetsTimer = *elapsed == 0
+	if isMarked {
 		*elapsed = 0
 	}
 	if errors.Is(o.err, context.Canceled) {
@@ -217,7 +220,8 @@ func from[T any](items []T, index int) []T { return items[min(index, len(items))
 
 // refreshView reads the node's state into s.current.
 func (s *server) refreshView() {
-	status, tracked := s.raw.BasicStatus(), s.tracker().Progress
+	status := s.raw.BasicStatus()
+	tracked := s.tracker().Progress
 	s.awaitsNewLeader = s.awaitsNewLeader && status.Lead == s.current.Lead
 	s.current = view{hardState: hardStateOf(status.HardState), SoftState: status.SoftState, applied: status.Applied,
 		transferee: status.LeadTransferee, members: make([]member, slices.Max(s.nodes)+1)}

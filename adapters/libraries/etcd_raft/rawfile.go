@@ -1,4 +1,5 @@
-// This file reads the checker's requests and writes the replies without Go's scheduler.
+// This file speeds up the pipes between the checker raft-ref and its adapter for etcd's Raft
+// library. It reads the requests and writes the replies without Go's scheduler.
 //
 // An ordinary read that blocks hands the processor to another thread, and wakes the runtime's
 // monitor. That costs about as much as a step of Raft, and is not needed: between two requests, all

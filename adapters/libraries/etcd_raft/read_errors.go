@@ -83,7 +83,8 @@ func (s *server) untilStop(work func()) {
 			s.out.Notes = append(s.out.Notes, fmt.Sprint("stops: ", cause))
 			s.halt()
 		}
-		s.failure.method, s.failure.err = "", nil
+		s.failure.method = ""
+		s.failure.err = nil
 	}()
 	work()
 }
@@ -97,10 +98,14 @@ func (s *server) halt() {
 	}
 	s.refreshView()
 	for i := range s.writes {
-		s.writes[i].messages, s.writes[i].responses = []Message{}, nil
+		s.writes[i].messages = []Message{}
+		s.writes[i].responses = nil
 	}
-	s.applyQueue, s.overtaken, s.reads.Reads = nil, nil, kit.Reads{}
-	s.failure, s.out.ElectionTimer = failure{hasError: true, isStopped: true}, "unknown"
+	s.applyQueue = nil
+	s.overtaken = nil
+	s.reads.Reads = kit.Reads{}
+	s.failure = failure{hasError: true, isStopped: true}
+	s.out.ElectionTimer = "unknown"
 }
 
 // handleStopped passes an event to a stopped server. Its outstanding writes may still reach the disk.
@@ -121,7 +126,8 @@ func (s *server) describeFailure(state *State) {
 	state.DiskError, state.ShutDown = s.failure.hasError, s.failure.isStopped
 	state.FaultArmed = s.health.untilError+s.health.untilUnavailable > 0
 	if s.failure.isStopped {
-		state.Offered, state.Due = nil, []ListedEvent{{Name: startAgain}}
+		state.Offered = nil
+		state.Due = []ListedEvent{{Name: startAgain}}
 	}
 	if s.health.failsAlways {
 		state.Due = []ListedEvent{{Name: diskRecovers}}

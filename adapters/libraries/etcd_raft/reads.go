@@ -71,7 +71,8 @@ func (r *reads) trackLeader(term, leader uint64) {
 		*r = reads{term: term}
 	}
 	if leader != r.leader {
-		r.leader, r.Reads = leader, kit.Reads{}
+		r.leader = leader
+		r.Reads = kit.Reads{}
 	}
 }
 

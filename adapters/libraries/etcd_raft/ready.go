@@ -51,7 +51,9 @@ func (s *server) settle() {
 		case s.isBusy():
 			return
 		default:
-			before, queued, hadResponses := s.current, len(s.unsent()), len(s.unsentResponses()) > 0
+			before := s.current
+			queued := len(s.unsent())
+			hadResponses := len(s.unsentResponses()) > 0
 			ready, exists := s.node.nextReady()
 			if !exists {
 				s.checkIdle()
@@ -61,7 +63,8 @@ func (s *server) settle() {
 			s.checkReady(ready, hadResponses)
 			s.checkAppends(before, ready.Messages, queued)
 			s.queue(ready)
-			if idle++; len(ready.CommittedEntries) > 0 && lastIndex(ready.CommittedEntries) > handedOut {
+			idle++
+			if len(ready.CommittedEntries) > 0 && lastIndex(ready.CommittedEntries) > handedOut {
 				idle, handedOut = 0, lastIndex(ready.CommittedEntries)
 			}
 		}
@@ -98,7 +101,8 @@ func (s *server) queue(ready raft.Ready) {
 		ready:    &ready,
 	}
 	if s.sendsEarly && s.monitor.soft.RaftState == raft.StateLeader {
-		s.out.Messages, w.messages = append(s.out.Messages, w.messages...), []Message{}
+		s.out.Messages = append(s.out.Messages, w.messages...)
+		w.messages = []Message{}
 	}
 	w.parts = s.partsOf(w.update)
 	s.writes = append(s.writes, w)
@@ -155,7 +159,8 @@ func (w *write) absorb(next write) bool {
 	if !raft.IsEmptyHardState(next.hard) {
 		w.hard = next.hard
 	}
-	w.mustSync, w.checksum = w.mustSync || next.mustSync, w.checksum+next.checksum
+	w.mustSync = w.mustSync || next.mustSync
+	w.checksum = w.checksum + next.checksum
 	w.entries, w.responses = append(w.entries, next.entries...), append(w.responses, next.responses...)
 	for _, m := range next.messages {
 		if !slices.ContainsFunc(w.messages, func(other Message) bool { return other.Payload == m.Payload }) {
@@ -211,7 +216,8 @@ func (s *server) applyNext() {
 	m := s.applyQueue[0]
 	s.applyQueue = s.applyQueue[1:]
 	if len(s.overtaken) > 0 {
-		s.out.Applied, s.overtaken = append(s.out.Applied, s.overtaken[0]...), s.overtaken[1:]
+		s.out.Applied = append(s.out.Applied, s.overtaken[0]...)
+		s.overtaken = s.overtaken[1:]
 	} else {
 		s.apply(m.Entries)
 	}

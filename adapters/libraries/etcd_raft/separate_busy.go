@@ -1,6 +1,9 @@
-// This file checks what etcd's Raft library promises about calls that reach a Node while its loop is
-// busy. A separate Node is held inside a call of its Storage. promises.go reports a broken promise
-// to raft-ref.
+// This file tests what the documentation of etcd's Raft library promises about calls that reach a
+// Node while its loop is busy.
+//
+// The checker raft-ref gives the servers of its cluster one call at a time, so they never show
+// that. The test uses a separate Node, and holds it inside a call of its Storage. spawn runs a call
+// until it returns or blocks, and require reports a broken promise to raft-ref.
 
 package main
 
@@ -32,7 +35,8 @@ func (s *slowStorage) LastIndex() (uint64, error) {
 
 func (s *server) checkBusyNode() {
 	config := separateConfig(1, 1, 2)
-	disk, slow := config.Storage.(writable), &slowStorage{Storage: config.Storage}
+	disk := config.Storage.(writable)
+	slow := &slowStorage{Storage: config.Storage}
 	config.Storage = slow
 	n := threadedNode{raft.RestartNode(config), s}
 	defer n.moveLoop()()

@@ -1,6 +1,9 @@
-// This file compares the packages confchange and quorum of etcd's Raft library with the adapter's
-// own arithmetic on members, under random changes that include invalid ones. A server would panic
-// on those, so the configuration is a separate one. promises.go reports a broken promise to raft-ref.
+// This file tests the packages confchange and quorum of etcd's Raft library against plain
+// arithmetic on sets of members, under random changes that include invalid ones.
+//
+// The servers that the checker raft-ref drives would panic on those, so the test has a
+// configuration of its own. A server runs it as an event, and its require reports a broken promise
+// of the library's documentation to raft-ref.
 
 package main
 
@@ -24,7 +27,8 @@ var (
 )
 
 func (s *server) checkChanger(random *rand.Rand) {
-	current, servers := emptyTracker(), 2+random.Uint64N(12)
+	current := emptyTracker()
+	servers := 2 + random.Uint64N(12)
 	kinds := []pb.ConfChangeType{pb.ConfChangeRemoveNode, pb.ConfChangeAddLearnerNode, pb.ConfChangeUpdateNode, unknownChange}
 	kinds = append(kinds, slices.Repeat([]pb.ConfChangeType{pb.ConfChangeAddNode}, int(servers))...)
 	for range 30 {
@@ -50,17 +54,22 @@ func emptyTracker() tracker.ProgressTracker {
 
 // checkChange makes a change, and returns the resulting configuration, or the old one if it is refused.
 func (s *server) checkChange(old tracker.ProgressTracker, change *pb.ConfChangeV2, entersJoint bool) tracker.ProgressTracker {
-	members, before := membersOf(pointer(old.ConfState())), encoding(old)
-	expected, isJoint := membersAfter(members, change), len(members.Outgoing) > 0
+	members := membersOf(pointer(old.ConfState()))
+	before := encoding(old)
+	expected := membersAfter(members, change)
+	isJoint := len(members.Outgoing) > 0
 	isValid := !isJoint && len(expected.Voters) > 0
 	for _, single := range change.Changes {
 		isValid = isValid && (get(single.Type) != unknownChange || changedServer(single) == 0)
 	}
-	next, c := old, confchange.Changer{Tracker: old, LastIndex: 1}
+	next := old
+	c := confchange.Changer{Tracker: old, LastIndex: 1}
 	var err error
-	switch expected.Outgoing = nil; {
+	expected.Outgoing = nil
+	switch {
 	case entersJoint:
-		expected.Outgoing, isValid = members.Voters, isValid && len(members.Voters) > 0
+		expected.Outgoing = members.Voters
+		isValid = isValid && len(members.Voters) > 0
 		next.Config, next.Progress, err = c.EnterJoint(len(change.Changes) > 1, change.Changes...)
 	case len(change.Changes) == 0:
 		isValid = isJoint
@@ -85,7 +94,8 @@ func (s *server) checkChange(old tracker.ProgressTracker, change *pb.ConfChangeV
 }
 
 func (s *server) checkRestore(original tracker.ProgressTracker) {
-	restored, conf := emptyTracker(), original.ConfState()
+	restored := emptyTracker()
+	conf := original.ConfState()
 	slices.Reverse(conf.Voters)
 	var err error
 	restored.Config, restored.Progress, err = confchange.Restore(confchange.Changer{Tracker: restored, LastIndex: 1}, conf)
@@ -115,7 +125,10 @@ func (s *server) checkQuorums(t tracker.ProgressTracker, random *rand.Rand) {
 // checkInconsistent passes configurations that break the invariants of tracker.Config.
 func (s *server) checkInconsistent() {
 	type ids = map[uint64]struct{}
-	voter, other, learner, untracked := ids{1: {}}, ids{2: {}}, ids{3: {}}, ids{4: {}}
+	voter := ids{1: {}}
+	other := ids{2: {}}
+	learner := ids{3: {}}
+	untracked := ids{4: {}}
 	for _, config := range []tracker.Config{
 		{Voters: quorum.JointConfig{untracked}},
 		{Voters: quorum.JointConfig{voter, {}}},

@@ -26,7 +26,9 @@ func (s *server) checkSeparateCluster(random *rand.Rand) {
 	c, ids := separateCluster{owner: s, servers: map[uint64]*server{}}, []uint64{1, 2, 3, 4}[:2+random.IntN(3)]
 	for _, id := range ids {
 		config := *separateConfig(0)
-		config.ID, config.ElectionTick, config.HeartbeatTick = id, electionTicks, 1
+		config.ID = id
+		config.ElectionTick = electionTicks
+		config.HeartbeatTick = 1
 		config.MaxSizePerMsg, config.MaxInflightMsgs = 1+random.Uint64N(30), 1+random.IntN(4)
 		c.servers[id] = newServer(&settings{config: config, nodes: ids}, ids, Position{})
 	}

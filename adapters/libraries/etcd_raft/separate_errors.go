@@ -1,6 +1,8 @@
-// This file checks that etcd's Raft library stops on the errors of a Storage that it cannot survive.
-// A separate node lives through a short run, in which each call of the Storage fails in turn.
-// promises.go reports a broken promise to raft-ref.
+// This file tests that etcd's Raft library stops on the errors of a Storage that it cannot survive.
+//
+// A separate node, outside the cluster that the checker raft-ref drives, lives through a short run
+// again and again, and each call of the Storage fails in turn. If it goes on, require reports a
+// broken promise of the library's documentation to raft-ref.
 
 package main
 
@@ -36,7 +38,8 @@ type failingStorage struct {
 
 func (f *failingStorage) result(method string, err error) error {
 	if f.only == "" || f.only == method {
-		if f.left--; f.left == 0 {
+		f.left--
+		if f.left == 0 {
 			f.failed = method
 			return f.err
 		}
@@ -105,7 +108,8 @@ func (s *server) checkStorageErrors() {
 // second, and so on. If there is a method, only its calls count.
 func (s *server) failEachCall(disk diskImage, method string, err error, run func(separateNode)) {
 	for number := 1; ; number++ {
-		config, failing := separateConfig(0), &failingStorage{storage: disk.load(), err: err, only: method, left: number}
+		config := separateConfig(0)
+		failing := &failingStorage{storage: disk.load(), err: err, only: method, left: number}
 		config.Storage = failing
 		hasStopped := panics(func() { run(newSeparate(config)) })
 		if failing.failed == "" {

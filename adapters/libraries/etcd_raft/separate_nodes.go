@@ -1,6 +1,10 @@
-// This file checks promises of etcd's Raft library that no server of a run can show: on invalid
-// settings, Bootstrap, single ticks, snapshot data, leases and memory. It uses separate nodes, which are discarded.
-// promises.go reports a broken promise to raft-ref.
+// This file tests those promises of the documentation of etcd's Raft library that the cluster runs
+// of the checker raft-ref cannot show: on invalid settings, Bootstrap, single ticks, snapshot data,
+// leases and memory.
+//
+// Each test makes separate nodes, and discards them. A server of the cluster runs the tests as an
+// event, and its require reports a broken promise to raft-ref. get, set and pass convert protobuf
+// values for any version of the library.
 
 package main
 
@@ -156,7 +160,8 @@ func (s *server) checkMisuse() {
 		n.ApplyConfChange(&pb.ConfChangeV2{Transition: set(pb.ConfChangeTransition(99))})
 	})
 	refuses("a commit index beyond its log", false, func(n separateNode) {
-		if n.receive(pb.MsgHeartbeat, 9); get(n.BasicStatus().Commit) == 1 {
+		n.receive(pb.MsgHeartbeat, 9)
+		if get(n.BasicStatus().Commit) == 1 {
 			panic("ignoring it is safe, too")
 		}
 	})
@@ -195,11 +200,14 @@ func (s *server) checkBootstrap() {
 
 func (s *server) checkTicks() {
 	// The library's timeouts are random. Of 150, each value occurs but for a chance below 1e-11.
-	n, shortest, longest := newSeparate(separateConfig(1, 1, 2)), math.MaxInt, 0
+	n := newSeparate(separateConfig(1, 1, 2))
+	shortest := math.MaxInt
+	longest := 0
 	for range 150 {
 		term := get(n.BasicStatus().Term)
 		ticks := n.ticksUntil(func() bool { return get(n.BasicStatus().Term) > term })
-		shortest, longest = min(shortest, ticks), max(longest, ticks)
+		shortest = min(shortest, ticks)
+		longest = max(longest, ticks)
 	}
 	s.require(electionTick, shortElection <= shortest && longest < patience*shortElection,
 		"the election timeouts are too short or too long")
@@ -257,9 +265,12 @@ func (s *server) checkSnapshotContent() {
 		Learners: []uint64{5}, LearnersNext: []uint64{4}, AutoLeave: set(true)}
 	metadata := &pb.SnapshotMetadata{Index: set[uint64](5), Term: set[uint64](1), ConfState: pass(conf)}
 	snapshot := pass(&pb.Snapshot{Metadata: pass(metadata), Data: []byte("state")})
-	expected, first, second := encoding(snapshot), separateConfig(0), separateConfig(0)
+	expected := encoding(snapshot)
+	first := separateConfig(0)
+	second := separateConfig(0)
 	first.Storage.(writable).save(update{hard: pass(&pb.HardState{Term: metadata.Term, Commit: metadata.Index}), snapshot: snapshot})
-	first.MaxSizePerMsg, second.ID = math.MaxUint64, 2
+	first.MaxSizePerMsg = math.MaxUint64
+	second.ID = 2
 	nodes := [2]separateNode{newSeparate(first), newSeparate(second)}
 	kit.Check(nodes[0].Campaign())
 	for turn := range 4 * patience * shortElection {
@@ -296,7 +307,8 @@ func (s *server) checkLeases() {
 	config := separateConfig(1, 1, 2)
 	config.ReadOnlyOption = raft.ReadOnlyLeaseBased
 	n := newSeparate(config)
-	if n.receive(pb.MsgHeartbeat, 0); hasForgetLeader {
+	n.receive(pb.MsgHeartbeat, 0)
+	if hasForgetLeader {
 		kit.Check(any(n).(forgetter).ForgetLeader())
 		s.require(leaseReads, n.BasicStatus().Lead == 2, "a follower forgets its leader")
 	}

@@ -1,6 +1,8 @@
-// This file compares the MemoryStorage of etcd's Raft library with a list of entries, under random
-// calls that include invalid ones. The storage is separate from those of the servers. promises.go
-// reports a broken promise to raft-ref.
+// This file tests the MemoryStorage of etcd's Raft library against a plain list of entries, under
+// random calls that include invalid ones.
+//
+// A server that the checker raft-ref drives runs the test as an event, on a storage apart from its
+// own. Its require reports a broken promise of the library's documentation to raft-ref.
 
 package main
 
@@ -114,7 +116,9 @@ func (m *storageModel) applySnapshot(index, term uint64) {
 		return m.actual.ApplySnapshot(pass(&pb.Snapshot{Metadata: pass(metadata), Data: []byte{byte(index)}}))
 	}
 	if m.expect("ApplySnapshot", index, index <= m.snapshot, raft.ErrSnapOutOfDate, false, call) {
-		m.log, m.base, m.snapshot = append(make([]pbEntry, index), pass(&pb.Entry{Term: set(term)})), index, index
+		m.log = append(make([]pbEntry, index), pass(&pb.Entry{Term: set(term)}))
+		m.base = index
+		m.snapshot = index
 	}
 }
 
@@ -142,7 +146,8 @@ func (m *storageModel) compare() {
 	first, last := kit.Must(m.actual.FirstIndex()), kit.Must(m.actual.LastIndex())
 	m.require(memoryStorage, first == m.base+1 && last == m.last(), "the storage has the entries %d to %d, not %d to %d", first, last, m.base+1, m.last())
 	for index := max(m.base, 1) - 1; index <= m.last()+1; index++ {
-		term, outside := uint64(0), raft.ErrCompacted
+		term := uint64(0)
+		outside := raft.ErrCompacted
 		if index > m.last() {
 			outside = raft.ErrUnavailable
 		}

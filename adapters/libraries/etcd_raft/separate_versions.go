@@ -1,5 +1,8 @@
-// This file gives a separate node of etcd's Raft library the data of a later version, as a rolling
-// upgrade or a downgrade does. raft-ref reports a panic as a crash.
+// This file tests that etcd's Raft library tolerates the data of a later version, as it meets in a
+// rolling upgrade or a downgrade: protobuf messages with an unknown field.
+//
+// The checker raft-ref runs each case as an event, on a separate node outside its cluster, and
+// reports a panic as a crash.
 
 package main
 
@@ -30,9 +33,12 @@ var laterData = [...]func(separateNode){
 		n.ApplyConfChange(change)
 	},
 	func(separateNode) {
-		config, disk, conf := separateConfig(1), initialImage(nil, Position{Index: 1, Term: 1}), &pb.ConfState{}
+		config := separateConfig(1)
+		disk := initialImage(nil, Position{Index: 1, Term: 1})
+		conf := &pb.ConfState{}
 		kit.Check(unmarshal(laterField, conf))
-		conf.Voters, disk.snapshot.conf = []uint64{1, 2}, conf
+		conf.Voters = []uint64{1, 2}
+		disk.snapshot.conf = conf
 		config.Storage = disk.load()
 		newSeparate(config)
 	},

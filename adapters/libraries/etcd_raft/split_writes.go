@@ -64,7 +64,8 @@ func (s *server) persist() {
 		w.done++
 		s.sync()
 	} else if s.failure.isStopped {
-		s.written, s.writes = s.written.with(w.update), s.writes[1:]
+		s.written = s.written.with(w.update)
+		s.writes = s.writes[1:]
 		s.sync()
 	} else {
 		s.completeWrite()
@@ -73,7 +74,8 @@ func (s *server) persist() {
 
 // sync makes the completed writes durable, and the completed part of the next.
 func (s *server) sync() {
-	if s.durable = s.written; len(s.writes) > 0 && s.writes[0].done > 0 {
+	s.durable = s.written
+	if len(s.writes) > 0 && s.writes[0].done > 0 {
 		part := s.writes[0].parts[s.writes[0].done-1]
 		s.durable.Disk = s.durable.Truncated(min(part.kept, s.durable.LastIndex()))
 		s.durable = s.durable.with(part.update)

@@ -52,7 +52,9 @@ func (s *server) inMemory() logView { return s.unstable().logAfter(s.stable) }
 // adds the state after that write, and the messages that wait for it.
 func (s *server) describeDisk(inMemory Stored) *Disk {
 	disk := &Disk{Durable: s.durable.View().Report(s.durable.Term, s.durable.Vote, s.hasMembership), Writes: []Write{}}
-	log, term, vote := s.written.View(), s.written.Term, s.written.Vote
+	log := s.written.View()
+	term := s.written.Term
+	vote := s.written.Vote
 	add := func(after logView, hard pbHardState, messages []Message) {
 		if !raft.IsEmptyHardState(hard) {
 			term, vote = get(hard.Term), get(hard.Vote)

@@ -136,7 +136,8 @@ func (s *server) loseContact() {
 
 // endContact ends a follower's contact with its leader, and reports whether it had any.
 func (s *server) endContact() (hadContact bool) {
-	if hadContact = s.inContact(); hadContact {
+	hadContact = s.inContact()
+	if hadContact {
 		*s.electionElapsed() = electionTicks
 	}
 	return hadContact

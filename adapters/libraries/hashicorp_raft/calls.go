@@ -1,8 +1,10 @@
-// This file injects faults within a server: pauses, slow or failing writes, and crashes.
+// This file injects faults within a server of hashicorp/raft, in a simulated cluster (main.go):
+// pauses, slow or failing writes, and crashes.
 //
-// The library is unchanged, so faults can strike only where it calls a store, the transport, the state
-// machine or the logger. These calls go through enter, and writes go through write first. mu is the
-// harness's global lock.
+// The library is unchanged, so faults can strike only where it calls a store, the transport, the
+// state machine or the logger. Such a place is a site. These calls go through enter, and writes go
+// through write first. A life is one server from a start to its next crash, units(a, b) draws a
+// time from a to b heartbeat timeouts, and mu is the simulation's global lock.
 
 package main
 
@@ -62,7 +64,8 @@ func (node *life) enter(site string, least time.Duration, act func()) {
 	Loop("the library")
 	mu.Lock()
 	node.observe()
-	if node.callsDuringRaise++; node.termRaisers > 0 && node.callsDuringRaise > 1 {
+	node.callsDuringRaise++
+	if node.termRaisers > 0 && node.callsDuringRaise > 1 {
 		noteCondition("concurrent heartbeat")
 	}
 	// The others may go on without it, while it is halfway into its new role.
@@ -122,7 +125,8 @@ func (node *life) provoke(name string) time.Duration {
 // read is enter for a call that may fail instead of running act.
 func (node *life) read(site string, act func()) (err error) {
 	node.enter(site, 0, func() {
-		if err = node.failure(site, false); err == nil {
+		err = node.failure(site, false)
+		if err == nil {
 			act()
 		}
 	})
@@ -147,7 +151,8 @@ func (node *life) write(site string, act func()) {
 		}
 	})
 	node.enter(site, latency, func() {
-		node.wrote, node.wroteAt = site, time.Now()
+		node.wrote = site
+		node.wroteAt = time.Now()
 		act()
 	})
 }
@@ -179,7 +184,8 @@ func (node *life) failure(method string, isPart bool) error {
 func (node *life) fail(method string) error {
 	noteCondition("store error")
 	node.remember("failure", "gets an error from its call for %s", method)
-	if node.failures++; node.failures == 1 {
+	node.failures++
+	if node.failures == 1 {
 		node.failed = append(node.failed, node)
 	}
 	node.failedAt = time.Now()

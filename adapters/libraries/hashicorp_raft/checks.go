@@ -1,9 +1,12 @@
-// This file checks the properties and rules of Raft that neither the messages nor the steps of one
-// server reveal: those that compare servers, span several writes, or concern a request that was made
-// some time before it is sent.
+// This file checks a simulated cluster of hashicorp/raft (main.go) against those rules of Raft that
+// neither the messages nor the steps of one server reveal: those that compare servers, span several
+// writes, or concern a request that was made some time before it is sent.
 //
-// The simulated transport, stores and state machine call these checks under the global lock mu. A
-// violation goes to report, with the id of the rule, a stable key and a description.
+// The simulated transport, stores and state machine call these checks on a life, which is one
+// server from a start to its next crash, under the global lock mu. They compare with created and
+// committed, the record of all entries of the run. A violation goes to report, with the id of the
+// rule, a stable key and a description. noteCondition marks a circumstance that tells known bugs
+// apart.
 
 package main
 
@@ -48,7 +51,8 @@ func (node *life) checkSent(sent *exchange) {
 		}
 	}
 	if sent.isTransfer {
-		if node.transfers[sent.term] = true; len(node.transfers) > node.timeoutNows {
+		node.transfers[sent.term] = true
+		if len(node.transfers) > node.timeoutNows {
 			node.report("LEASE-TRANSFER", "false-transfer", "calls its election in term %d a transfer, without a TimeoutNow for it", sent.term)
 		}
 	}
@@ -121,7 +125,8 @@ func (node *life) checkStored(log *raft.Log) {
 		node.reportTransfer("entry-after-timeout-now", "appends %v after its TimeoutNow, before the transfer has timed out", pos)
 	}
 	if added.membersIndex == pos.index {
-		if noteCondition("membership change"); len(learnersOf(added.members)) > 0 {
+		noteCondition("membership change")
+		if len(learnersOf(added.members)) > 0 {
 			noteCondition("learner")
 		}
 	}
@@ -252,7 +257,8 @@ func (node *life) checkCommit(index uint64) {
 	if log := node.disk.log[index]; log != nil && index > node.commitIndex && index > node.disk.base().index {
 		node.commit(positionOf(log))
 	}
-	node.commitIndex, node.commitIn[node.term] = index, max(index, node.commitIn[node.term])
+	node.commitIndex = index
+	node.commitIn[node.term] = max(index, node.commitIn[node.term])
 }
 
 // checkRemoved checks that an idle server, whose last configuration is at index, does not lead after

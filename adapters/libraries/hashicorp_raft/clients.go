@@ -1,7 +1,9 @@
-// This file simulates the clients of a key-value store in the test harness (main.go).
+// This file plays the clients of a key-value store on a simulated cluster of hashicorp/raft
+// (main.go).
 //
-// Clients write with Apply, and read after Barrier or VerifyLeader. Each answer is checked here, and
-// the checker raft-ref later tests the whole history for linearizability. The wire is the recording of
+// Clients write with Apply, and read after Barrier or VerifyLeader. Each answer is checked here,
+// and the checker raft-ref later tests the whole history for linearizability. A life is one server
+// from a start to its next crash, and unit is the heartbeat timeout. The wire is the recording of
 // the run, with one line for each event.
 
 package main
@@ -59,7 +61,8 @@ func (c *clients) now() float64 {
 
 func (c *clients) respond(op *operation, result any) {
 	responded := c.now()
-	op.Responded, op.Result = &responded, result
+	op.Responded = &responded
+	op.Result = result
 }
 
 // noteHistory passes the history to raft-ref, with the unconfirmed reads in a separate list. It
@@ -80,7 +83,8 @@ func (c *clients) noteHistory() {
 func (c *cluster) propose(count int) {
 	for server, node := range c.lives {
 		if c.isUp(server) {
-			if node.hasClients = node.hasClients || node.raft.State() == raft.Leader; node.hasClients || chance(0.05) {
+			node.hasClients = node.hasClients || node.raft.State() == raft.Leader
+			if node.hasClients || chance(0.05) {
 				node.serve(count)
 			}
 		}
@@ -111,7 +115,8 @@ func (node *life) flood() {
 		return
 	}
 	gap := time.Duration(pick(0, 12)) * time.Millisecond // with a gap, each is a batch of its own
-	node.hasFlooded, node.machine.stalledUntil = true, time.Now().Add(floodSize*gap+unit)
+	node.hasFlooded = true
+	node.machine.stalledUntil = time.Now().Add(floodSize*gap + unit)
 	node.burst(floodSize, gap)
 }
 
@@ -170,7 +175,8 @@ func (node *life) invoke(kind string) (op *operation) {
 	locked(func() {
 		key := []string{"x", "y"}[random.Intn(2)]
 		op = &operation{Operation: kind, Client: fmt.Sprintf("server %d", node.server), Key: key, Invoked: node.now()}
-		if node.history = append(node.history, op); kind == "set" {
+		node.history = append(node.history, op)
+		if kind == "set" {
 			node.writes = append(node.writes, op)
 			op.Value = fmt.Sprint(len(node.writes))
 		}
@@ -190,7 +196,8 @@ func (node *life) put() error {
 			node.respond(op, "OK")
 			node.checkWritten(command, future.Index(), future.Response())
 		case slices.Contains([]error{raft.ErrNotLeader, raft.ErrEnqueueTimeout, raft.ErrLeadershipTransferInProgress}, err):
-			op.refusal, node.hasClients = err, node.hasClients && err != raft.ErrNotLeader
+			op.refusal = err
+			node.hasClients = node.hasClients && err != raft.ErrNotLeader
 			node.checkRefusal(op)
 		}
 	})
@@ -258,7 +265,9 @@ func (node *life) getAsLeader() error {
 		}
 		locked(func() { node.barrierTerm = term })
 	}
-	op, members, began := node.invoke("get"), node.members(), time.Now()
+	op := node.invoke("get")
+	members := node.members()
+	began := time.Now()
 	var changed uint64
 	locked(func() { _, changed = node.disk.members() })
 	_, err := ask(node, "VerifyLeader", 0, node.raft.VerifyLeader)

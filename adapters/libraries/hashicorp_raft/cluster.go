@@ -1,5 +1,9 @@
-// This file starts, crashes and restarts servers in the test harness (main.go). A crash keeps only the
-// server's simulated disk. Starts and crashes are recorded for the checker raft-ref.
+// This file starts, crashes and restarts the servers of a simulated cluster of hashicorp/raft
+// (main.go), and declares the state of a run.
+//
+// A crash keeps only the server's simulated disk. Starts and crashes go to record, which writes the
+// recording that the checker raft-ref compares with the rules of Raft. breaks reports a broken
+// promise of the library's documentation. units(a, b) draws a time from a to b heartbeat timeouts.
 
 package main
 
@@ -100,14 +104,19 @@ func (node *life) isOld() bool { return node.hasOldServer && node.server == 1 }
 func (node *life) hasOldHeaders() bool { return node.isOld() && !node.hasChanges }
 
 func newCluster(f features, s settings) *cluster {
-	if unit = s.template.HeartbeatTimeout; s.template.ProtocolVersion < 3 {
+	unit = s.template.HeartbeatTimeout
+	if s.template.ProtocolVersion < 3 {
 		idPrefix = "host"
 	}
 	c := &cluster{features: f, settings: s, lives: make([]*life, f.voters+f.spares)}
-	c.visits, c.away, c.removedAt = map[callSite]int{}, map[int]bool{}, make([]uint64, len(c.lives))
+	c.visits = map[callSite]int{}
+	c.away = map[int]bool{}
+	c.removedAt = make([]uint64, len(c.lives))
 	c.network = newNetwork(c, len(c.lives), unit)
-	c.created, c.committed = map[position]*entry{}, []*entry{{}}
-	c.creators, c.tips = map[uint64]int{}, map[uint64]*entry{}
+	c.created = map[position]*entry{}
+	c.committed = []*entry{{}}
+	c.creators = map[uint64]int{}
+	c.tips = map[uint64]*entry{}
 	for range c.lives {
 		c.disks = append(c.disks, newDisk())
 	}
@@ -158,13 +167,15 @@ func (c *cluster) start(server int, members raft.Configuration) {
 	const declared = `"async_snapshots":false,"keeps_role":false`
 	var node *life
 	locked(func() {
-		if node = c.newLife(server); c.lives[server] == nil && server >= c.voters {
+		node = c.newLife(server)
+		if c.lives[server] == nil && server >= c.voters {
 			record("up", `"server":%d,"life":%d,"voter":false,`+declared, server, node.number)
 		} else {
 			record("up", `"server":%d,"life":%d,`+declared, server, node.number)
 		}
 		node.remember("up", "starts")
-		c.lives[server], node.isBootstrapping = node, len(members.Servers) > 0 && c.bootstrapKind == "live"
+		c.lives[server] = node
+		node.isBootstrapping = len(members.Servers) > 0 && c.bootstrapKind == "live"
 	})
 	node.labelled(func() { node.run(members) })
 	if node.isBootstrapping {
@@ -218,7 +229,10 @@ func (node *life) run(members raft.Configuration) {
 		return
 	}
 	must("NewRaft", err)
-	node.raft, node.isStarting, node.roleSince, node.timerSince = started, false, time.Now(), time.Now()
+	node.raft = started
+	node.isStarting = false
+	node.roleSince = time.Now()
+	node.timerSince = time.Now()
 	node.highestIndex, node.ownBase = d.end().index, d.base().index
 	if stored := min(d.commit, d.last); started.AppliedIndex() < stored {
 		node.breaks(replaysCommitted, "", "starts at index %d, but has stored the commit index %d", started.AppliedIndex(), stored)
@@ -268,7 +282,8 @@ func (node *life) crash(downtime time.Duration) {
 // startAgain begins the server's next life, as soon as it need not stay down.
 func (node *life) startAgain() {
 	var waits bool
-	if locked(func() { waits = node.staysDown() || node.lasting.fails && node.isOnFaultyDisk(termKey) }); waits {
+	locked(func() { waits = node.staysDown() || node.lasting.fails && node.isOnFaultyDisk(termKey) })
+	if waits {
 		time.AfterFunc(unit, node.startAgain)
 	} else {
 		node.start(node.server, raft.Configuration{})
@@ -278,7 +293,8 @@ func (node *life) startAgain() {
 // noteRemoval notes that the server has shut itself down.
 func (node *life) noteRemoval() {
 	if members, index := node.disk.members(); statusOf(node.server, members) != voter {
-		node.isRemovedAgain, node.removedAt[node.server] = node.removedAt[node.server] == index, index
+		node.isRemovedAgain = node.removedAt[node.server] == index
+		node.removedAt[node.server] = index
 	}
 }
 
@@ -305,7 +321,8 @@ func (c *cluster) monitor() {
 	for rest := unit; ; time.Sleep(rest) {
 		locked(func() {
 			for server, node := range c.lives {
-				switch node.observe(); {
+				node.observe()
+				switch {
 				case !c.isUp(server) || node.isAskedToStop || node.delayed > 0:
 				case node.isStopping:
 					node.checkAbandoned()

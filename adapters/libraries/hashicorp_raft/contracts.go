@@ -1,5 +1,9 @@
-// This file checks the parts of hashicorp/raft that need no cluster: the validation of settings and
-// configurations, and the stores that the library keeps in memory.
+// This file tests the parts of hashicorp/raft that need no cluster against its documentation: the
+// validation of settings and configurations, and the stores that the library keeps in memory.
+//
+// The tests follow some runs of the simulated cluster (main.go). They borrow a life, one of its
+// servers, only to report through breaks or breaksAlways, which tell the checker raft-ref of a
+// broken promise.
 
 package main
 
@@ -34,7 +38,8 @@ func (node *life) checkContracts() {
 func (node *life) checkExistingState() {
 	_, link := raft.NewInmemTransport("a")
 	for _, kind := range []string{"a term", "an entry", "a snapshot"} {
-		store, snapshots := raft.NewInmemStore(), raft.NewInmemSnapshotStore()
+		store := raft.NewInmemStore()
+		snapshots := raft.NewInmemSnapshotStore()
 		if kind == "a term" {
 			_ = store.SetUint64([]byte(termKey), 1)
 		} else if kind == "an entry" {
@@ -53,11 +58,13 @@ type idleMachine struct{ raft.FSM }
 
 // checkValidation passes invalid settings and configurations to the calls that take them.
 func (node *life) checkValidation() {
-	store, snapshots := raft.NewInmemStore(), raft.NewInmemSnapshotStore()
+	store := raft.NewInmemStore()
+	snapshots := raft.NewInmemSnapshotStore()
 	_, link := raft.NewInmemTransport("a")
 	configWith := func(field string, value any) *raft.Config {
 		config := raft.DefaultConfig()
-		config.LocalID, config.LogOutput = "1", io.Discard
+		config.LocalID = "1"
+		config.LogOutput = io.Discard
 		target := option{field: field}.in(config)
 		target.Set(reflect.ValueOf(value).Convert(target.Type()))
 		return config
@@ -141,7 +148,8 @@ func (node *life) checkLogStore(name string) {
 		} else {
 			first, last := model.first, model.first+uint64(random.Intn(len(model.log)))
 			if chance(0.5) {
-				first, last = last, model.last
+				first = last
+				last = model.last
 			}
 			if store.DeleteRange(first, last) == nil {
 				model.delete(first, last)
@@ -162,7 +170,9 @@ func (node *life) checkLogStore(name string) {
 
 // checkOtherStores reads back what it writes to the in-memory stable store and snapshot store.
 func (node *life) checkOtherStores() {
-	stable, snapshots, key := raft.NewInmemStore(), raft.NewInmemSnapshotStore(), []byte("key")
+	stable := raft.NewInmemStore()
+	snapshots := raft.NewInmemSnapshotStore()
+	key := []byte("key")
 	_, link := raft.NewInmemTransport("a")
 	for index := uint64(1); index < 3; index++ {
 		data := fmt.Sprint("value ", index)

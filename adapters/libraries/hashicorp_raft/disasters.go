@@ -1,7 +1,10 @@
-// This file checks Restore and RecoverCluster, at the end of a run of the test harness (main.go).
+// This file checks Restore and RecoverCluster, the calls by which an operator of hashicorp/raft
+// recovers from a disaster. They come at the end of a run of the simulated cluster (main.go).
 //
-// Both calls break the rules of Raft on purpose. So the recording ends before them, and only the
-// library's promises and the cluster's progress are checked afterwards.
+// Both break the rules of Raft on purpose. So the recording for the checker raft-ref ends before
+// them. Afterwards only progress is checked, and the promises of the library's documentation, whose
+// breaches go to breaks. A life is one server from a start to its next crash, and unit is the
+// heartbeat timeout.
 
 package main
 
@@ -43,16 +46,20 @@ func (node *life) restore(meta raft.SnapshotMeta) error {
 // follower is cut off or the leader shuts down.
 func (node *life) restoreBackup() {
 	meta := raft.SnapshotMeta{Version: raft.SnapshotVersionMax, Term: 1}
-	members, end, stops := node.members(), node.raft.LastIndex(), false
+	members := node.members()
+	end := node.raft.LastIndex()
+	stops := false
 	var done <-chan error
 	locked(func() {
 		noteCondition("restore")
-		meta.Index, stops = uint64(pick(1, float64(end), float64(end+20))), node.hasShutdowns && chance(0.3)
+		meta.Index = uint64(pick(1, float64(end), float64(end+20)))
+		stops = node.hasShutdowns && chance(0.3)
 		node.expectError("Restore", "a snapshot that is shorter than its Size", func() raft.Future {
 			return result{node.restore(raft.SnapshotMeta{Version: meta.Version, Size: 1})}
 		})
 	})
-	if time.Sleep(unit / 10); !node.awaitOpenCalls() {
+	time.Sleep(unit / 10)
+	if !node.awaitOpenCalls() {
 		return
 	}
 	locked(func() {
@@ -97,7 +104,8 @@ func (node *life) forceMembers() {
 		noteCondition("recovered cluster")
 		values = maps.Clone(node.machine.Values)
 		for _, member := range node.members().Servers {
-			if member.Suffrage = raft.Voter; forced.Servers == nil || chance(0.5) {
+			member.Suffrage = raft.Voter
+			if forced.Servers == nil || chance(0.5) {
 				forced.Servers = append(forced.Servers, member)
 			}
 		}

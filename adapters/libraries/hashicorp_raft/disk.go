@@ -1,4 +1,8 @@
-// This file is the simulated disk of a server in the test harness (main.go).
+// This file is the disk of a server in a simulated cluster of hashicorp/raft (main.go): its log,
+// term, vote and snapshots, kept in memory across the server's crashes.
+//
+// The library reaches it through the stores of stores.go and snapshots.go, which add the faults.
+// The checks read it directly, to learn what a server has really stored.
 
 package main
 
@@ -34,7 +38,8 @@ func newDisk() *disk {
 
 func (d *disk) store(log *raft.Log) {
 	copied := *log
-	if d.log[log.Index] = &copied; d.first == 0 || log.Index < d.first {
+	d.log[log.Index] = &copied
+	if d.first == 0 || log.Index < d.first {
 		d.first = log.Index
 	}
 	d.last = max(d.last, log.Index)
@@ -46,7 +51,10 @@ func (d *disk) delete(first, last uint64) {
 	for index := range d.log {
 		if first <= index && index <= last {
 			delete(d.log, index)
-		} else if d.last = max(d.last, index); d.first == 0 || index < d.first {
+			continue
+		}
+		d.last = max(d.last, index)
+		if d.first == 0 || index < d.first {
 			d.first = index
 		}
 	}

@@ -1,7 +1,9 @@
-// This file keeps the global record of all log entries in the test harness (main.go).
+// This file keeps the record of all log entries of a simulated cluster of hashicorp/raft (main.go),
+// with which each server's log is compared. It also reads configurations from entries.
 //
-// Each entry links to its predecessor, so the logs of all leaders form a tree. The committed entries
-// must form one path in that tree, and commit reports a server that departs from it.
+// Each entry links to its predecessor, so the logs of all leaders form a tree. The committed
+// entries must form one path in that tree, and commit reports a server that departs from it. A life
+// is one server from a start to its next crash.
 
 package main
 
@@ -64,7 +66,8 @@ func (node *life) create(log *raft.Log) *entry {
 	added := *previous
 	added.position, added.previous, added.command = positionOf(log), previous, commandOf(log)
 	if members, isChange := membersIn(log); isChange {
-		added.members, added.membersIndex = members, log.Index
+		added.members = members
+		added.membersIndex = log.Index
 	} else if log.Type == raft.LogCommand {
 		added.lastCommand = log.Index
 	}
@@ -96,7 +99,8 @@ func (node *life) commit(pos position) *entry {
 		return nil
 	}
 	for _, next := range slices.Backward(added) {
-		next.committedBy, node.committed = node.highestTerm, append(node.committed, next)
+		next.committedBy = node.highestTerm
+		node.committed = append(node.committed, next)
 	}
 	return last
 }

@@ -1,5 +1,9 @@
-// This file aims errors at the calls of the stores that a random phase seldom makes: the write of a
-// batch, a truncation, and the reading of a leader's snapshot.
+// This file steers a simulated cluster of hashicorp/raft (main.go) into the calls of the stores
+// that random faults seldom reach, and makes them fail: the write of a batch, a truncation, and the
+// reading of a leader's snapshot.
+//
+// It serves the runs of the scenario diskFaults. A life is one server from a start to its next
+// crash, and unit is the heartbeat timeout.
 
 package main
 

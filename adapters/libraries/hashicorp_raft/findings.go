@@ -1,8 +1,10 @@
-// This file reports findings, which are violations of Raft's rules, from the test harness (main.go).
+// This file reports what a simulated cluster of hashicorp/raft (main.go) has done wrong. Such a
+// finding is a violation of a rule of Raft, or a broken promise of the library's documentation.
 //
-// A finding is written as a note, a line in a file that the checker raft-ref reads after the run. It
-// includes the server's latest events as an explanation. Line numbers refer to the recording of the
-// run's messages.
+// A finding is written as a note, a line in a file that the checker raft-ref reads after the run.
+// It is explained by the latest events of the life, which is the server since its last start. Line
+// numbers refer to the recording of the run's messages. A baseline is a user's list of accepted
+// findings.
 
 package main
 
@@ -84,7 +86,8 @@ func (node *life) breaksAlways(broken promise, part, format string, values ...an
 
 func (node *life) noteFinding(name, key string, fields map[string]any, format string, values []any) {
 	if node.stack != nil {
-		fields["stack"], node.stack = node.stack, nil
+		fields["stack"] = node.stack
+		node.stack = nil
 	}
 	// The goroutines of a crashed server may still run until their next call.
 	if reported[name+key] || node.isDown && fields["promise"] != nil && fields["symptom"] == nil {
@@ -95,7 +98,8 @@ func (node *life) noteFinding(name, key string, fields map[string]any, format st
 		Line int    `json:"line"`
 		Text string `json:"text"`
 	}
-	who, steps := fmt.Sprintf("server %d ", node.server), []step{}
+	who := fmt.Sprintf("server %d ", node.server)
+	steps := []step{}
 	events := slices.SortedFunc(maps.Values(node.recent), func(a, b event) int { return a.order - b.order })
 	for _, recent := range events[max(0, len(events)-maxEvents):] {
 		steps = append(steps, step{recent.line, who + fmt.Sprintf(recent.format, recent.values...)})

@@ -1,5 +1,9 @@
-// This file makes calls of the library's API, and checks that their futures end, also when the server
-// shuts down.
+// This file calls the API of hashicorp/raft in a simulated cluster (main.go), and checks that each
+// future ends, also when the server shuts down.
+//
+// All clients go through ask, which lists the call as open until it is answered. A life is one
+// server from a start to its next crash. breaks reports a broken promise of the library's
+// documentation to the checker raft-ref, and mu is the simulation's global lock.
 
 package main
 
@@ -58,7 +62,8 @@ func ask[F raft.Future](node *life, name string, timeout time.Duration, method f
 	again := future.Error()
 	locked(func() {
 		node.observe()
-		if node.calls = slices.DeleteFunc(node.calls, func(other *openCall) bool { return other == call }); err != nil {
+		node.calls = slices.DeleteFunc(node.calls, func(other *openCall) bool { return other == call })
+		if err != nil {
 			node.remember(name, "answers %s with %q", name, err)
 		}
 		if again != err {
@@ -80,7 +85,8 @@ func (node *life) isAsked(name string) bool {
 // arriving meanwhile. The caller does not hold mu.
 func (node *life) shutDown(downtime time.Duration) {
 	mu.Lock()
-	if node.observe(); node.isDown || node.isStopping {
+	node.observe()
+	if node.isDown || node.isStopping {
 		mu.Unlock()
 		return
 	}
@@ -98,7 +104,8 @@ func (node *life) shutDown(downtime time.Duration) {
 	err := errors.Join(node.raft.Shutdown().Error(), node.raft.Shutdown().Error())
 	watchdog.Stop()
 	locked(func() {
-		if node.hasStopped = true; err != nil || node.transportCloses != 1 {
+		node.hasStopped = true
+		if err != nil || node.transportCloses != 1 {
 			node.breaks(shutdownWaits, "transport", "ends Shutdown with %v, and has closed its transport %d times", err, node.transportCloses)
 		}
 		if count := len(node.pipelines); count > 0 {
@@ -134,11 +141,13 @@ func (node *life) checkAbandoned() {
 		if future, hasIndex := call.future.(raft.IndexFuture); hasIndex {
 			index = future.Index()
 		}
-		part, state := call.name, "a call of "+call.name
+		part := call.name
+		state := "a call of " + call.name
 		switch isEntry := call.name == "Apply" || call.name == "Barrier"; {
 		case call.name == "Restore":
 		case call.future == nil:
-			part, state = "blocked/"+call.name, state+", which returns no future"
+			part = "blocked/" + call.name
+			state = state + ", which returns no future"
 		case index > node.raft.CommitIndex():
 			part, state = "uncommitted", "a call whose entry is not committed"
 		case index > 0:

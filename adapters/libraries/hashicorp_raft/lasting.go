@@ -1,8 +1,10 @@
-// This file checks progress under a fault that lasts, while a majority is healthy and connected.
+// This file checks that a simulated cluster of hashicorp/raft (main.go) makes progress under a
+// fault that lasts, while a majority is healthy and connected.
 //
-// The library's README promises to tolerate the failure of a minority, and pre-votes with the leader's
-// lease are the cure for cut links and wrong clocks (docs/divergence.md). A stall that neither
-// covers is a limit of availability.
+// The library's README promises to tolerate the failure of a minority, and pre-votes with the
+// leader's lease are the cure for cut links and wrong clocks (docs/divergence.md). A stall that
+// neither covers is reported as a limit of availability, not as a bug. A life is one server from a
+// start to its next crash, and a unit is a heartbeat timeout.
 
 package main
 
@@ -47,7 +49,8 @@ func (c *cluster) drawLastingFault() lastingFault {
 		order[0], order[at] = order[at], order[0]
 	}
 	f := lastingFault{victims: order[:1+random.Intn(c.voters/2)], sparesTerm: chance(0.5)}
-	whose, disk := fmt.Sprintf("server %d", order[0]), "disk"
+	whose := fmt.Sprintf("server %d", order[0])
+	disk := "disk"
 	for _, server := range f.victims[1:] {
 		whose += fmt.Sprintf(" and that of server %d", server)
 	}
@@ -56,9 +59,11 @@ func (c *cluster) drawLastingFault() lastingFault {
 	}
 	switch kind := random.Intn(8); kind {
 	case 0, 1:
-		f.hangs, f.text = true, fmt.Sprintf("writes hang on the %s of %s", disk, whose)
+		f.hangs = true
+		f.text = fmt.Sprintf("writes hang on the %s of %s", disk, whose)
 	case 2:
-		f.fails, f.text = true, fmt.Sprintf("writes fail on the %s of %s", disk, whose)
+		f.fails = true
+		f.text = fmt.Sprintf("writes fail on the %s of %s", disk, whose)
 	case 3:
 		f.clockRate = pick(0.1, 0.3, 3, 8)
 		f.text = fmt.Sprintf("time passes %v times as fast on the clock of %s", f.clockRate, whose)
@@ -89,7 +94,8 @@ func (f *lastingFault) drawCuts(servers []int, isTwoWay bool) {
 		links = append(links, fmt.Sprintf("from server %d to %d", cut[0], cut[1]))
 	}
 	lost := "messages"
-	if f.sparesReplies = !isTwoWay && chance(0.3); f.sparesReplies {
+	f.sparesReplies = !isTwoWay && chance(0.3)
+	if f.sparesReplies {
 		lost = "requests"
 	}
 	f.text = fmt.Sprintf("all %s are lost %s", lost, strings.Join(links, ", "))
@@ -111,7 +117,8 @@ func (node *life) awaitDisk(site string) {
 	for hangs := true; hangs; {
 		locked(func() {
 			isFaulty := node.isOnFaultyDisk(site)
-			if hangs = isFaulty && node.lasting.hangs; isFaulty && node.lasting.fails && site == termKey {
+			hangs = isFaulty && node.lasting.hangs
+			if isFaulty && node.lasting.fails && site == termKey {
 				noteCondition("restart")
 				node.crash(unit)
 			}
@@ -169,11 +176,13 @@ func (c *cluster) surviveLastingFault() bool {
 
 // writeDespiteFault tries a write at each server that leads, until one succeeds or a stall is reported.
 func (c *cluster) writeDespiteFault() (isWritten, isLimit bool) {
-	began, writes := time.Now(), map[*life]<-chan error{}
+	began := time.Now()
+	writes := map[*life]<-chan error{}
 	for isLate := false; !isWritten && !isLimit && !isLate && !isClosed(); time.Sleep(unit / 4) {
 		locked(func() {
 			for _, node := range c.lives {
-				if clear(node.sent); len(writes[node]) > 0 {
+				clear(node.sent)
+				if len(writes[node]) > 0 {
 					isWritten = <-writes[node] == nil || isWritten
 					delete(writes, node)
 				}
@@ -187,7 +196,8 @@ func (c *cluster) writeDespiteFault() (isWritten, isLimit bool) {
 				}
 			}
 			isLimit = time.Since(began) > limitAfter*unit && c.reportLimit()
-			if isLate = !isLimit && time.Since(began) > 2*progressTimeout(); isLate {
+			isLate = !isLimit && time.Since(began) > 2*progressTimeout()
+			if isLate {
 				for _, server := range c.lasting.victims { // the diagnosis is about the others
 					c.away[server] = true
 				}

@@ -1,8 +1,11 @@
-// This file lets a write that returns an error take effect all the same, as after a failed sync. The
-// interfaces of the stores do not rule that out.
+// This file lets a write that returns an error take effect all the same, as after a failed sync.
+// The interfaces of hashicorp/raft's stores do not rule that out, so the simulated cluster
+// (main.go) tries it.
 //
-// A server has not acknowledged the entries of a failed StoreLogs, and need not know of them. So the
-// checks count them as a part of its log only once it relies on them, or restarts with them.
+// A server has not acknowledged the entries of a failed StoreLogs, and need not know of them. So
+// the checks count these leftovers as a part of its log only once it relies on them, or restarts
+// with them. A life is one server from a start to its next crash. noteCondition marks a
+// circumstance by which the checker raft-ref tells known bugs apart.
 
 package main
 
@@ -144,8 +147,10 @@ func (node *life) storeLeftovers(last uint64) {
 		if index > last {
 			return
 		}
-		left, pos := node.leftovers[index], position{index, node.leftovers[index].log.Term}
-		switch delete(node.leftovers, index); {
+		left := node.leftovers[index]
+		pos := position{index, node.leftovers[index].log.Term}
+		delete(node.leftovers, index)
+		switch {
 		case index <= d.base().index:
 			if node.committedAt(pos) == nil {
 				noteCondition(usedLeftover)
@@ -167,7 +172,8 @@ func (node *life) keepFailedWrites() {
 		node.storeLeftovers(math.MaxUint64)
 	}
 	if d := node.disk; node.failedTerm > d.numbers[termKey] && chance(0.5) {
-		d.numbers[termKey], node.highestTerm = node.failedTerm, max(node.highestTerm, node.failedTerm)
+		d.numbers[termKey] = node.failedTerm
+		node.highestTerm = max(node.highestTerm, node.failedTerm)
 	}
 }
 
@@ -187,7 +193,8 @@ func (node *life) failedDeletion(first, last uint64) (from, to uint64, hasEffect
 	if node.exposes != failedTruncation || !isTruncation || chance(0.2) {
 		return first, last, false
 	}
-	if noteCondition(afterTruncation); chance(0.5) {
+	noteCondition(afterTruncation)
+	if chance(0.5) {
 		from += part()
 	}
 	return from, last, true

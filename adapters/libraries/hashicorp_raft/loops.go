@@ -1,6 +1,8 @@
-// This file keeps a busy loop from stopping the virtual clock, which advances only while all
-// goroutines sleep. The kit's package scheduler would slow such a loop at other moments, and so change
-// the runs of the stored seeds.
+// This file keeps a busy loop of hashicorp/raft from stopping the virtual clock of the simulated
+// cluster (main.go), which advances only while all goroutines sleep.
+//
+// raft-ref's general solution, the package kits/goroutines/scheduler, would slow such a loop at
+// other moments. That would change the runs of the seeds that are stored with findings.
 
 package main
 
@@ -34,7 +36,8 @@ func Loop(place string) {
 		loops[place] = counter
 	}
 	if now := time.Now(); !now.Equal(counter.instant) {
-		counter.instant, counter.turns = now, 0
+		counter.instant = now
+		counter.turns = 0
 	}
 	counter.turns++
 	isBusy := counter.turns > counter.limit

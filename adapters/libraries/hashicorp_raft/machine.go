@@ -1,7 +1,10 @@
-// This file is the replicated state machine (FSM), a key-value store, of the test harness (main.go).
+// This file is the state machine (FSM) that hashicorp/raft replicates in a simulated cluster
+// (main.go): a key-value store.
 //
-// Each applied command is recorded and checked. The library's calls go through enter, which may pause
-// them, and blocks them once the server has crashed.
+// Each applied command is recorded and checked. Each machine belongs to a life, which is one server
+// from a start to its next crash. The library's calls go through the life's enter, which may pause
+// them, and blocks them once the server has crashed. breaks reports a broken promise of the
+// library's documentation.
 
 package main
 
@@ -47,7 +50,9 @@ func (s *frozenState) Persist(sink raft.SnapshotSink) error {
 	err := sink.Close()
 	if node := s.node; err == nil && isOurs {
 		locked(func() {
-			node.ownBase, s.failures, s.storedAt = stored.meta.Index, node.failures, time.Now()
+			node.ownBase = stored.meta.Index
+			s.failures = node.failures
+			s.storedAt = time.Now()
 			s.compactsTo = min(stored.meta.Index, node.disk.last-min(node.disk.last, node.highest.TrailingLogs))
 		})
 	}
@@ -113,7 +118,8 @@ func (m *machine) enter(method string, act func()) {
 }
 
 func (m *machine) Apply(log *raft.Log) any {
-	node, command := m.node, string(log.Data)
+	node := m.node
+	command := string(log.Data)
 	m.enter("FSM.Apply", func() {
 		record("apply", `"life":%d,"v":{"Index":%d,"Command":%q}`, node.number, log.Index, commandOf(log))
 		node.remember("apply", "applies %v", positionOf(log))
@@ -123,7 +129,8 @@ func (m *machine) Apply(log *raft.Log) any {
 		}
 		m.checkGivenBefore(node.committedAt(positionOf(log)))
 		key, value, _ := strings.Cut(command, "=")
-		m.Values[key], m.Index = value, log.Index
+		m.Values[key] = value
+		m.Index = log.Index
 	})
 	return command
 }
@@ -171,7 +178,8 @@ func (m configuringMachine) StoreConfiguration(index uint64, members raft.Config
 func (m *machine) Snapshot() (taken raft.FSMSnapshot, err error) {
 	m.enter("FSM.Snapshot", func() {
 		m.node.checkThreshold()
-		if err = m.node.failure("FSM.Snapshot", false); err == nil {
+		err = m.node.failure("FSM.Snapshot", false)
+		if err == nil {
 			m.node.openStates++
 			taken = &frozenState{state: state{maps.Clone(m.Values), m.Index}, node: m.node}
 		}
@@ -185,7 +193,8 @@ func (m *machine) discard() {
 	if node := m.node; node.exposes == halfRestored && node.raft != nil {
 		noteCondition("half restored")
 		node.remember("restore", "has discarded the state of its state machine, and cannot read the snapshot")
-		m.state, m.membersIndex = state{Values: map[string]string{}}, 0
+		m.state = state{Values: map[string]string{}}
+		m.membersIndex = 0
 	}
 }
 
@@ -202,7 +211,8 @@ func (m *machine) Restore(data io.ReadCloser) (err error) {
 		if node.isStarting && node.config.NoSnapshotRestoreOnStart {
 			node.breaks(noRestoreOnStart, "", "restores its state machine in NewRaft")
 		}
-		if err = node.loadFailure("FSM.Restore"); err != nil {
+		err = node.loadFailure("FSM.Restore")
+		if err != nil {
 			return
 		}
 		if node.handling != nil {

@@ -99,9 +99,13 @@ func drawFeatures() features {
 	f.hasRestarts = f.hasRestarts || f.hasTornWrites
 	// The presets send many more messages, so their runs are few and short.
 	if share := random.Float64(); share < 0.02 {
-		f.preset, f.phases, f.hasDeposedSenders = "vault", 2, true
+		f.preset = "vault"
+		f.phases = 2
+		f.hasDeposedSenders = true
 	} else if share < 0.1 {
-		f.preset, f.phases, f.hasDeposedSenders = "default", min(f.phases, 3), true
+		f.preset = "default"
+		f.phases = min(f.phases, 3)
+		f.hasDeposedSenders = true
 	}
 	if f.hasChanges {
 		f.voters, f.spares = int(pick(1, 2, 3, 3, 3)), int(pick(1, 2, 2))
@@ -145,7 +149,9 @@ func (c *cluster) runCluster() {
 	}
 	locked(func() {
 		c.heal()
-		c.isFaultFree, c.local, c.favourite = true, localFaults{}, favourite{}
+		c.isFaultFree = true
+		c.local = localFaults{}
+		c.favourite = favourite{}
 	})
 	isRecovered := c.finishScenario()
 	locked(c.noteHistory)

@@ -1,5 +1,6 @@
-// This file converts requests and replies to JSON in the test harness (main.go). The JSON goes to the
-// wire, the recording of all messages, which the checker raft-ref compares with the rules of Raft.
+// This file converts the requests and replies of hashicorp/raft to JSON, in a simulated cluster
+// (main.go). The JSON goes to the wire, the recording of all messages, which the checker raft-ref
+// compares with the rules of Raft. An exchange is a message that has been sent.
 
 package main
 
@@ -66,12 +67,14 @@ func appendOf(r raft.AppendEntriesRequest) message {
 	m := message{method: appendEntries, request: &r, term: r.Term, previous: position{r.PrevLogEntry, r.PrevLogTerm}}
 	m.last = m.previous
 	if m.previous == (position{}) && len(r.Entries) == 0 && r.LeaderCommitIndex == 0 {
-		m.method, m.fields = heartbeat, fmt.Sprintf(`{"Term":%d}`, r.Term)
+		m.method = heartbeat
+		m.fields = fmt.Sprintf(`{"Term":%d}`, r.Term)
 		return m
 	}
 	copies, texts := make([]*raft.Log, len(r.Entries)), make([]string, len(r.Entries))
 	for i, log := range r.Entries {
-		copied, members := *log, ""
+		copied := *log
+		members := ""
 		if changed, isChange := membersIn(log); isChange {
 			members = `,"Members":` + asJSON(votersOf(changed))
 		}

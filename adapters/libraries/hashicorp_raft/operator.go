@@ -1,5 +1,10 @@
-// This file simulates an operator who asks for leadership transfers, membership changes, snapshots,
-// reloads and shutdowns at random, makes invalid requests, and checks the answers.
+// This file plays the operator of a simulated cluster of hashicorp/raft (main.go). It asks for
+// leadership transfers, membership changes, snapshots, reloads and shutdowns at random, makes
+// invalid requests, and checks the answers.
+//
+// A life is one server from a start to its next crash. Its begin runs a call in the background, and
+// ask awaits the future. report tells the checker raft-ref of a violated rule of Raft, and breaks
+// of a broken promise of the library's documentation. mu is the simulation's global lock.
 
 package main
 
@@ -262,8 +267,10 @@ func (node *life) changeMembers(server int) {
 		}[random.Intn(2)]
 	}
 	members, index := node.disk.members()
-	began, failures := time.Now(), node.failures
-	version, versions := node.config.ProtocolVersion, versionsOf[chosen.name]
+	began := time.Now()
+	failures := node.failures
+	version := node.config.ProtocolVersion
+	versions := versionsOf[chosen.name]
 	isSupported := versions[0] <= version && version <= versions[1]
 	leavesVoter := chosen.outcome[voter] == voter || !slices.Equal(votersOf(members), []int{server})
 	isValid := isSupported && leavesVoter && (after == 0 || after == index)

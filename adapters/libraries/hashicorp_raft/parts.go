@@ -1,5 +1,6 @@
-// This file checks parts of hashicorp/raft outside the simulated cluster, each against its
-// documentation.
+// This file runs small tests of single parts of hashicorp/raft, each against a promise of its
+// documentation. A few seeds of the simulation (main.go) run them in place of a cluster, in the
+// same virtual time. A failed test is reported to the checker raft-ref as a broken promise.
 //
 //	parts_transports.go  NetworkTransport and InmemTransport; streams.go has the connections
 //	parts_stores.go      the snapshot stores, and the files of peers
@@ -99,7 +100,8 @@ func endsWithin(limit time.Duration, do func()) bool {
 // eventually reports whether a condition comes to hold within many election timeouts.
 func eventually(holds func() bool) bool {
 	for range 300 {
-		if time.Sleep(100 * time.Millisecond); holds() {
+		time.Sleep(100 * time.Millisecond)
+		if holds() {
 			return true
 		}
 	}

@@ -1,5 +1,9 @@
-// This file checks the calls of a server that stays in one role. It needs no simulated cluster; see
-// parts.go.
+// This file tests that a server of hashicorp/raft answers every call while it stays in one role,
+// and goes on serving after a call has failed.
+//
+// parts.go runs these tests in virtual time, each on a loneServer, a server outside the simulated
+// cluster. A partCheck's expect reports a broken promise of the library's documentation, and its
+// require ends the test at an error.
 
 package main
 

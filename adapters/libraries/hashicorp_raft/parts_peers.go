@@ -1,5 +1,9 @@
-// This file checks a leader whose only peer is scripted, or has another protocol version. It needs no
-// simulated cluster; see parts.go.
+// This file tests how a leader of hashicorp/raft treats a single peer that answers by a script, or
+// has another protocol version.
+//
+// parts.go runs these tests in virtual time, outside the simulated cluster. A partCheck's expect
+// reports a broken promise of the library's documentation, and its require ends the test at an
+// error.
 
 package main
 
@@ -14,17 +18,22 @@ import (
 // upgrade does. It may need a snapshot, which may be of version 0.
 func checkMixedVersions(p partCheck) {
 	for _, versions := range [][2]raft.ProtocolVersion{{1, 2}, {2, 1}, {2, 3}, {3, 2}} {
-		a, b, layers := p.newServer("a"), p.newServer("b"), streamLayers{}
+		a := p.newServer("a")
+		b := p.newServer("b")
+		layers := streamLayers{}
 		for i, s := range []*loneServer{a, b} {
 			s.config.ProtocolVersion = versions[i]
 			s.link, _ = layers.listen(s.link.LocalAddr(), raft.NetworkTransportConfig{MaxPool: 2})
 		}
-		if a.lead("a").apply(2); chance(0.6) {
-			if p.require("Snapshot", a.Snapshot().Error()); chance(0.5) {
+		a.lead("a").apply(2)
+		if chance(0.6) {
+			p.require("Snapshot", a.Snapshot().Error())
+			if chance(0.5) {
 				a.stores.snapshots[0].downgrade()
 			}
 		}
-		if p.require("NewRaft", b.start()); versions[0] < 2 {
+		p.require("NewRaft", b.start())
+		if versions[0] < 2 {
 			p.require("AddPeer", a.AddPeer("b").Error())
 		} else {
 			p.require("AddVoter", a.AddVoter("b", "b", 0, 0).Error())
@@ -59,7 +68,8 @@ func (p partCheck) leaderOfScript(votes bool) (*loneServer, *script) {
 // leaderOfPeer is leaderOfScript with a handler for the peer's TimeoutNow.
 func (p partCheck) leaderOfPeer(votes bool, onTimeoutNow func(raft.RPC)) (*loneServer, *script) {
 	s, layers, answer := p.newServer("a"), streamLayers{}, script(accept)
-	s.config.CommitTimeout, s.config.MaxAppendEntries = time.Second/4, 4
+	s.config.CommitTimeout = time.Second / 4
+	s.config.MaxAppendEntries = 4
 	s.link, _ = layers.listen("a", raft.NetworkTransportConfig{MaxPool: 2})
 	peer, _ := layers.listen("b", raft.NetworkTransportConfig{})
 	go func() {
@@ -95,7 +105,8 @@ func checkPace(p partCheck) {
 	time.Sleep(time.Second)
 	// The peer's log agrees up to index 5. It ends there, or goes on with other entries.
 	for _, end := range []uint64{5, s.LastIndex()} {
-		matched, refusals := uint64(5), 0
+		matched := uint64(5)
+		refusals := 0
 		*answer = func(request *raft.AppendEntriesRequest) (*raft.AppendEntriesResponse, error) {
 			if request.PrevLogEntry > matched {
 				refusals++

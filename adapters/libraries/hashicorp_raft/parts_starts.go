@@ -1,5 +1,10 @@
-// This file checks the start and the end of a single server, and crashes within the calls that prepare
-// its stores. It needs no simulated cluster; see parts.go.
+// This file tests the start and the end of a single server of hashicorp/raft, and crashes within
+// the calls that prepare its stores. It also has the lone server and the stores that similar tests
+// use.
+//
+// parts.go runs these tests in virtual time, outside the simulated cluster. A partCheck's expect
+// reports a broken promise of the library's documentation, and its require ends the test at an
+// error.
 
 package main
 
@@ -61,7 +66,8 @@ type memorySnapshot struct {
 }
 
 func (s *memoryStores) forWrite() *raft.InmemStore {
-	if s.crashesIn--; s.crashesIn == 0 {
+	s.crashesIn--
+	if s.crashesIn == 0 {
 		runtime.Goexit()
 	}
 	return s.InmemStore
@@ -118,7 +124,8 @@ func (s *memorySnapshot) ID() string    { return s.meta.ID }
 func (s *memorySnapshot) Cancel() error { return nil }
 
 func (s *memorySnapshot) Close() error {
-	if s.stores.forWrite(); !slices.Contains(s.stores.snapshots, s) {
+	s.stores.forWrite()
+	if !slices.Contains(s.stores.snapshots, s) {
 		s.meta.Size, s.stores.snapshots = int64(s.Len()), slices.Insert(s.stores.snapshots, 0, s)
 	}
 	return nil
@@ -126,7 +133,9 @@ func (s *memorySnapshot) Close() error {
 
 // downgrade makes it a snapshot of version 0, which has only the addresses of the voters.
 func (s *memorySnapshot) downgrade() {
-	s.meta.Version, s.meta.Configuration, s.meta.ConfigurationIndex = 0, raft.Configuration{}, 0
+	s.meta.Version = 0
+	s.meta.Configuration = raft.Configuration{}
+	s.meta.ConfigurationIndex = 0
 }
 
 // A loneServer is a server outside the simulated cluster. Its ID is its first address.
@@ -226,7 +235,8 @@ func checkRestart(p partCheck) {
 // checkUnreadableSnapshot allows an error, but not a start without the entries of that snapshot.
 func checkUnreadableSnapshot(p partCheck) {
 	s, commands := p.stoppedServer(0)
-	if s.stores.snapshots[0].isUnreadable = true; (chance(0.5) || s.recoverAlone() == nil) && s.start() == nil {
+	s.stores.snapshots[0].isUnreadable = true
+	if (chance(0.5) || s.recoverAlone() == nil) && s.start() == nil {
 		s.expectState(commands, "older-snapshot", "if the newest snapshot cannot be read")
 	}
 	for _, stored := range s.stores.snapshots {
@@ -243,7 +253,8 @@ func checkLongCommittedLog(p partCheck) {
 		field.SetBool(true)
 	}
 	returns := endsWithin(time.Minute, func() { p.require("NewRaft", s.start()) })
-	if p.expect(returns, "long-log", "never returns if it has %d batches of committed entries to restore", floodSize); returns && s.Raft != nil {
+	p.expect(returns, "long-log", "never returns if it has %d batches of committed entries to restore", floodSize)
+	if returns && s.Raft != nil {
 		s.expectState(commands, "long-log-state", "from a long log")
 	}
 }
@@ -295,7 +306,8 @@ func checkSecondShutdown(p partCheck) {
 
 // checkIdleShutdown shuts a leader down during its periodic work, which few runs last long enough for.
 func checkIdleShutdown(p partCheck) {
-	s, reads := p.newServer("a").lead("a"), 0
+	s := p.newServer("a").lead("a")
+	reads := 0
 	s.stores.onRead = func() {
 		reads++
 		time.Sleep(time.Second)
@@ -337,7 +349,8 @@ func noteTimeouts() {
 func checkTimeoutsVary(p partCheck) {
 	var timeouts [2][]byte
 	for i := range timeouts {
-		path, child := fmt.Sprint("timeouts-", i), exec.Command(os.Args[0])
+		path := fmt.Sprint("timeouts-", i)
+		child := exec.Command(os.Args[0])
 		child.Env = append(os.Environ(), "RAFT_REF_LAB_TIMEOUTS=1", "RAFT_REF_LAB_NOTES="+path)
 		if err := child.Start(); err != nil {
 			giveUp(err)
@@ -350,7 +363,8 @@ func checkTimeoutsVary(p partCheck) {
 
 // checkCandidateTimeoutsVary watches a candidate that gets no answers.
 func checkCandidateTimeoutsVary(p partCheck) {
-	s, gaps := p.newServer("a"), map[time.Duration]bool{}
+	s := p.newServer("a")
+	gaps := map[time.Duration]bool{}
 	_, peer := raft.NewInmemTransport("b")
 	s.link.(raft.WithPeers).Connect("b", peer)
 	p.require("NewRaft", s.bootstrap("a", "b"), s.start())

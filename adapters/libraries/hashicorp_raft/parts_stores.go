@@ -1,6 +1,8 @@
-// This file checks the library's snapshot stores and its readers of peers.json by their documentation.
-// It needs no simulated cluster; see parts.go. Files go to the working directory, which belongs to the
-// run.
+// This file tests the snapshot stores of hashicorp/raft, and its readers of peers.json.
+//
+// parts.go runs these tests outside the simulated cluster. A partCheck's expect reports a broken
+// promise of the library's documentation, and its require ends the test at an error. Files go to
+// the working directory, which belongs to the run.
 
 package main
 

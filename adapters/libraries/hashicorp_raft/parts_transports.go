@@ -1,5 +1,10 @@
-// This file checks the library's own transports by their documentation. It needs no simulated cluster;
-// see parts.go. Server "a" calls server "b", and the timeout is a second.
+// This file tests the transports that hashicorp/raft ships, InmemTransport and NetworkTransport,
+// which the simulated cluster does not use. Server "a" calls server "b", and the timeout is a
+// second.
+//
+// parts.go runs these tests in virtual time, with connections in memory. A partCheck's expect
+// reports a broken promise of the library's documentation, and its require ends the test at an
+// error.
 
 package main
 
@@ -32,7 +37,8 @@ func respondTo(link raft.Transport) *responder {
 	go func() {
 		for rpc := range link.Consumer() {
 			response := r.RPCResponse
-			if r.request = rpc.Command; rpc.Reader != nil && !r.leavesDataUnread {
+			r.request = rpc.Command
+			if rpc.Reader != nil && !r.leavesDataUnread {
 				r.data, _ = io.ReadAll(rpc.Reader)
 			}
 			time.Sleep(r.delay)
@@ -79,7 +85,9 @@ type roundTrip func(to raft.ServerAddress) (isIntact bool, err error)
 
 func roundTripOf[Q, R any](peer *responder, call func(raft.ServerID, raft.ServerAddress, *Q, *R) error) roundTrip {
 	return func(to raft.ServerAddress) (bool, error) {
-		request, response, got := filled[Q](), filled[R](), new(R)
+		request := filled[Q]()
+		response := filled[R]()
+		got := new(R)
 		peer.Response = response
 		err := call("id", to, request, got)
 		return asJSON(peer.request) == asJSON(request) && asJSON(got) == asJSON(response), err
@@ -121,11 +129,13 @@ func checkTransport(p partCheck, link raft.Transport, peer *responder) {
 		p.expect(trip.succeeds("b"), "exchange", "loses or alters %v or its response", method)
 		_, err := trip("unknown")
 		p.expect(err != nil, "unknown-peer", "completes %v to an unknown address", method)
-		peer.Error, peer.leavesDataUnread = errors.New("100%d full"), true
+		peer.Error = errors.New("100%d full")
+		peer.leavesDataUnread = true
 		_, err = trip("b")
 		p.expect(err != nil, "error", "drops the error in the response to %v", method)
 		partCheck{p.node, reportsErrors, p.part}.expect(err == nil || strings.Contains(err.Error(), peer.Error.Error()), "text", "returns %v from %v, instead of %q", err, method, peer.Error)
-		peer.Error, peer.leavesDataUnread = nil, false
+		peer.Error = nil
+		peer.leavesDataUnread = false
 		time.Sleep(2 * time.Second) // any deadline of the last call has passed
 		p.expect(trip.succeeds("b"), "after-error", "loses or alters %v after an error and a rest", method)
 		peer.delay = 30 * time.Second
@@ -234,7 +244,8 @@ func checkNetworkTransport(p partCheck) {
 
 // checkFastPath checks that heartbeats go to their handler, and nothing else does.
 func checkFastPath(p partCheck) {
-	n, isFast := newNetworkPair(raft.NetworkTransportConfig{MaxPool: 1}), false
+	n := newNetworkPair(raft.NetworkTransportConfig{MaxPool: 1})
+	isFast := false
 	n.peer.Response = &raft.AppendEntriesResponse{}
 	n.other.SetHeartbeatHandler(func(rpc raft.RPC) {
 		isFast = true
@@ -242,7 +253,10 @@ func checkFastPath(p partCheck) {
 	})
 	for _, request := range []raft.AppendEntriesRequest{{}, {LeaderCommitIndex: 1}, {PrevLogEntry: 1, PrevLogTerm: 1}, {Entries: []*raft.Log{{Index: 1}}}} {
 		for _, names := range [][2][]byte{{[]byte("a"), nil}, {nil, []byte("a")}} { // a new sender, and an old one
-			isFast, request.Term, request.Addr, request.Leader = false, 1, names[0], names[1]
+			isFast = false
+			request.Term = 1
+			request.Addr = names[0]
+			request.Leader = names[1]
 			p.require(appendEntries, n.link.AppendEntries("id", "b", &request, &raft.AppendEntriesResponse{}))
 			p.expect(isFast == (appendOf(request).method == heartbeat), "fast-path", "passes %v to the wrong handler", appendOf(request))
 		}
@@ -270,7 +284,8 @@ func checkTransportSettings(p partCheck) {
 	for method, trip := range n.trips {
 		p.expect(trip.succeeds("outdated"), "provided-address", "ignores the provided address for %v", method)
 	}
-	n.link.TimeoutScale, n.peer.delay = 1, 5*time.Second
+	n.link.TimeoutScale = 1
+	n.peer.delay = 5 * time.Second
 	p.expect(n.trips[installSnapshot].succeeds("b"), "timeout-scale", "gives a large snapshot no more time")
 	pipe, err := n.link.AppendEntriesPipeline("id", "outdated")
 	if config.MaxRPCsInFlight == 1 {

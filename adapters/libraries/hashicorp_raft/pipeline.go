@@ -1,6 +1,9 @@
-// This file implements raft.AppendPipeline, by which a leader sends AppendEntries without awaiting
-// each reply. It is part of the simulated network. It also detects a leader that deadlocks on a full
-// pipeline.
+// This file implements raft.AppendPipeline, by which a leader of hashicorp/raft sends AppendEntries
+// without awaiting each reply, on the network of a simulated cluster (main.go). It also detects a
+// leader that deadlocks on a full pipeline.
+//
+// A life is one server from a start to its next crash, and an exchange is one of its requests. The
+// life's send, travel and receive carry a request as they do without a pipeline.
 
 package main
 
@@ -80,7 +83,8 @@ func (p *pipeline) AppendEntries(request *raft.AppendEntriesRequest, response *r
 		return nil, errNoReply
 	}
 	future := &appendFuture{time.Now(), request, response, sent, make(chan any, 1), make(chan struct{}), nil}
-	previous, handled := p.handled, make(chan bool, 2)
+	previous := p.handled
+	handled := make(chan bool, 2)
 	p.handled = handled
 	go func() {
 		p.node.travel(sent, func(arrived flight) (answer any) {
@@ -99,7 +103,9 @@ func (p *pipeline) AppendEntries(request *raft.AppendEntriesRequest, response *r
 	})
 	defer locked(func() {
 		its := p.node.streamOf(sent.to, sent.method)
-		p.waiting, its.open, its.endedAt = nil, its.open-1, time.Now()
+		p.waiting = nil
+		its.open = its.open - 1
+		its.endedAt = time.Now()
 	})
 	select {
 	case p.inFlight <- future:

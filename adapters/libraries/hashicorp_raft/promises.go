@@ -1,5 +1,8 @@
-// This file declares what hashicorp/raft promises beyond the rules of Raft. The test harness (main.go)
-// checks each promise.
+// This file declares what the documentation of hashicorp/raft promises beyond the rules of Raft.
+//
+// The simulated cluster (main.go) checks each promise, and reports a breach to the checker
+// raft-ref. A promise has a name, the harm of a breach, the place in the library that makes it, and
+// its text. Baselines are users' lists of accepted findings.
 
 package main
 

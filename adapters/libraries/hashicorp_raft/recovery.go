@@ -1,10 +1,11 @@
-// This file checks liveness at the end of a run of the test harness (main.go).
+// This file checks liveness at the end of a run of a simulated cluster of hashicorp/raft (main.go).
 //
 // Once the faults have ended, the cluster must reach a series of goals: a majority works while the
-// others stay down, all members catch up, a leader stays in office, all calls return, each voter can
-// lead, an isolated leader is replaced, and the cluster survives membership changes and a restart. The
-// first goals find the logs, terms and timers as the faults have left them. A missed goal is reported
-// as a finding.
+// others stay down, all members catch up, a leader stays in office, all calls return, each voter
+// can lead, an isolated leader is replaced, and the cluster survives membership changes and a
+// restart. The first goals find the logs, terms and timers as the faults have left them. A missed
+// goal is reported as a finding. A life is one server from a start to its next crash, and unit is
+// the heartbeat timeout.
 
 package main
 
@@ -32,7 +33,8 @@ func (c *cluster) recover() bool {
 // await polls isReached under the global lock mu, and reports whether it became true. It calls
 // explain and gives up if no server applies a new command for progressTimeout.
 func (c *cluster) await(isReached func() bool, explain func()) (isDone bool) {
-	furthest, since := make([]uint64, len(c.lives)), time.Now()
+	furthest := make([]uint64, len(c.lives))
+	since := time.Now()
 	for rest, isLate := unit, false; !isDone && !isLate && !isClosed(); time.Sleep(rest) {
 		locked(func() {
 			for server, node := range c.lives {
@@ -41,7 +43,8 @@ func (c *cluster) await(isReached func() bool, explain func()) (isDone bool) {
 				}
 				// Only applied commands count, since endless elections also make logs grow.
 				if index := node.machine.Index; index > furthest[server] {
-					furthest[server], since = index, time.Now()
+					furthest[server] = index
+					since = time.Now()
 				}
 			}
 			if slices.ContainsFunc(c.lives, isStopping) { // that has its own deadline
@@ -51,8 +54,10 @@ func (c *cluster) await(isReached func() bool, explain func()) (isDone bool) {
 				c.reconnect()
 				since = time.Now()
 			}
-			isDone, rest = isReached(), c.units(0.05, 0.15)
-			if isLate = !isDone && time.Since(since) > progressTimeout(); isLate && !c.explainBlocked() {
+			isDone = isReached()
+			rest = c.units(0.05, 0.15)
+			isLate = !isDone && time.Since(since) > progressTimeout()
+			if isLate && !c.explainBlocked() {
 				explain()
 			}
 		})
@@ -70,7 +75,8 @@ func (c *cluster) awaitShutdowns() bool {
 func (c *cluster) keepAway(servers ...int) {
 	c.isolate(servers...)
 	for _, server := range servers {
-		c.away[server], c.until[server] = true, time.Now().Add(never)
+		c.away[server] = true
+		c.until[server] = time.Now().Add(never)
 	}
 }
 
@@ -103,7 +109,8 @@ func (c *cluster) keepMinorityAway(order []int) {
 		if c.away[server] {
 			continue
 		}
-		if c.away[server] = true; c.hasMajority() {
+		c.away[server] = true
+		if c.hasMajority() {
 			noteCondition("minority down")
 			c.keepAway(server)
 		} else {
@@ -169,7 +176,8 @@ func (c *cluster) catchUp() bool {
 // straggler returns a member that is down or has not applied this leader's whole log, or nil. Those
 // that are kept away do not count.
 func (node *life) straggler() *life {
-	end, lastCommand := node.disk.end(), uint64(0)
+	end := node.disk.end()
+	lastCommand := uint64(0)
 	if last := node.created[end]; last != nil && !node.isRewritten {
 		lastCommand = last.lastCommand
 	}
@@ -197,7 +205,9 @@ func (c *cluster) keepLeader() bool {
 	return c.await(func() bool {
 		found := c.soleLeader()
 		if found != nil && found.raft.CurrentTerm() != term {
-			leader, term, since = found, found.raft.CurrentTerm(), time.Now()
+			leader = found
+			term = found.raft.CurrentTerm()
+			since = time.Now()
 		}
 		return found != nil && time.Since(since) > wait
 	}, func() {
@@ -218,7 +228,8 @@ func (c *cluster) replaceLeader() bool {
 	var old *life
 	var rest time.Duration
 	locked(func() {
-		if old = c.soleLeader(); old == nil || len(votersOf(old.members())) < 3 {
+		old = c.soleLeader()
+		if old == nil || len(votersOf(old.members())) < 3 {
 			old = nil
 		} else if server := random.Intn(len(c.lives)); server != old.server {
 			c.keepAway(server)

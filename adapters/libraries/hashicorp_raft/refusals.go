@@ -1,5 +1,10 @@
-// This file checks that a server refuses a request only for a reason. The rules of Raft allow any
-// refusal, since it is always safe, but a needless one delays or prevents progress.
+// This file checks that a server of hashicorp/raft, in a simulated cluster (main.go), refuses a
+// request only for a reason. The rules of Raft allow any refusal, since it is always safe, but a
+// needless one delays or prevents progress.
+//
+// In each switch, an empty case is a valid reason. Any other refusal goes to breaks, which reports
+// a broken promise of the library. A life is one server from a start to its next crash, and a
+// delivery is a request that has reached it.
 
 package main
 
@@ -25,7 +30,8 @@ func (node *life) checkRefused(request *delivery) {
 func (node *life) checkRefusedVote(request *delivery) {
 	d := node.disk
 	members, index := d.members()
-	status, isVote := statusOf(request.from, members), request.method == requestVote
+	status := statusOf(request.from, members)
+	isVote := request.method == requestVote
 	followsOther := request.leader != "" && request.leader != addressOf(request.from) && !request.isTransfer
 	switch {
 	case followsOther || status == absent && index > 0:

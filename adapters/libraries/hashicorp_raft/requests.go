@@ -1,8 +1,10 @@
-// This file passes arriving requests to the library, and takes its replies. It is part of the
-// simulated network.
+// This file is the receiving side of the network of a simulated cluster of hashicorp/raft
+// (main.go). It passes arriving requests to the library, and records and checks its replies.
 //
-// No goroutine waits on the channel of a reply. Instead, each observation of a server looks into
-// the channels, and so knows exactly which request the main loop is handling.
+// A life is one server from a start to its next crash. The simulation observes it whenever the
+// library calls a store, the transport or the logger. No goroutine waits on the channel of a reply.
+// Instead, each observation looks into the channels, and so knows exactly which request the
+// library's main loop is handling. A fast heartbeat bypasses that loop, as in NetworkTransport.
 
 package main
 
@@ -54,7 +56,8 @@ type unknownCommand struct{ raft.WithRPCHeader }
 // handle passes a request to the library. It returns the reply, or nil if the server stops first.
 func (node *life) handle(sent *exchange) any {
 	mu.Lock()
-	if node.observe(); len(node.queued) >= maxQueued {
+	node.observe()
+	if len(node.queued) >= maxQueued {
 		mu.Unlock()
 		return nil
 	}
@@ -113,8 +116,10 @@ func (node *life) arrive(sent *exchange) (*delivery, raft.RPC) {
 		}
 	case *raft.InstallSnapshotRequest:
 		request.data = bytes.NewReader(sent.snapshot)
-		if rpc.Reader = request.data; chance(node.loss) { // the connection breaks halfway
-			if request.data.Reset(sent.snapshot[:len(sent.snapshot)/2]); chance(0.5) {
+		rpc.Reader = request.data
+		if chance(node.loss) { // the connection breaks halfway
+			request.data.Reset(sent.snapshot[:len(sent.snapshot)/2])
+			if chance(0.5) {
 				rpc.Reader = io.MultiReader(request.data, iotest.ErrReader(errNoReply))
 			}
 		}
@@ -164,8 +169,11 @@ func (node *life) followRequests() {
 		} else if len(request.responses) == 0 {
 			node.recordChange()
 		}
-		node.handling, node.queued = request, node.queued[1:]
-		request.takenAt, request.failures, request.leader = time.Now(), node.failures, node.raft.Leader()
+		node.handling = request
+		node.queued = node.queued[1:]
+		request.takenAt = time.Now()
+		request.failures = node.failures
+		request.leader = node.raft.Leader()
 		node.noteLeader(request)
 	}
 }
@@ -222,7 +230,8 @@ func (node *life) finish(request *delivery) {
 // handleConcurrently runs the library's heartbeat handler on this goroutine, beside the server's
 // main loop, and notes if the two may race.
 func (node *life) handleConcurrently(request *delivery, rpc raft.RPC) {
-	raises, isShutDown := 0, false
+	raises := 0
+	isShutDown := false
 	locked(func() {
 		isShutDown = node.isStopping
 		if !isShutDown && (request.term >= node.term && node.role != raft.Follower || request.term > node.term && node.delayed > 0) {
@@ -230,17 +239,22 @@ func (node *life) handleConcurrently(request *delivery, rpc raft.RPC) {
 			// The main loop notices its new role only when its next timer fires.
 			node.disturb(2 * node.highest.ElectionTimeout)
 		}
-		if node.noteLeader(request); request.term > node.term && !isShutDown {
-			raises, node.callsDuringRaise, node.termSources[request.term] = 1, 0, request.asRequest()
+		node.noteLeader(request)
+		if request.term > node.term && !isShutDown {
+			raises = 1
+			node.callsDuringRaise = 0
+			node.termSources[request.term] = request.asRequest()
 		}
 		node.termRaisers += raises
 	})
 	node.labelled(func() { node.onHeartbeat(rpc) })
 	locked(func() {
 		node.termRaisers -= raises
-		if node.observe(); len(request.responses) > 0 && !node.isDown {
+		node.observe()
+		if len(request.responses) > 0 && !node.isDown {
 			request.isOvertaken = time.Since(request.arrived) > 0
-			if node.finish(request); isShutDown && !node.contactAt.Before(request.arrived) {
+			node.finish(request)
+			if isShutDown && !node.contactAt.Before(request.arrived) {
 				node.breaksAlways(shutdownIgnores, "", "accepts %v that arrives after Shutdown", request.message)
 			}
 		}

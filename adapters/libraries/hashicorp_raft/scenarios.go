@@ -1,4 +1,8 @@
-// This file chooses what a run of the test harness (main.go) aims at.
+// This file chooses what a run of a simulated cluster of hashicorp/raft (main.go) aims at.
+//
+// An undirected run has only random faults. A directed run follows a scenario that those seldom
+// reach, such as a Shutdown during a write. The seed selects the scenario, which then adjusts the
+// run's features: its kinds of faults, its size and its number of phases.
 
 package main
 
@@ -31,23 +35,33 @@ func (f *features) direct() {
 	if seed <= lastUndirectedSeed {
 		return
 	}
-	f.scenario, f.avoidsKnownBugs = scenarios[seed%int64(len(scenarios))], chance(0.8)
+	f.scenario = scenarios[seed%int64(len(scenarios))]
+	f.avoidsKnownBugs = chance(0.8)
 	if seed >= firstDiskSeed {
-		f.scenario, f.avoidsKnownBugs, f.exposes = diskFaults, true, diskBugs[random.Intn(len(diskBugs))]
+		f.scenario = diskFaults
+		f.avoidsKnownBugs = true
+		f.exposes = diskBugs[random.Intn(len(diskBugs))]
 	}
 	if f.avoidsKnownBugs {
 		f.hasTornWrites, f.hasDeposedSenders = false, false
 	}
 	switch f.scenario {
 	case shutdownRaces:
-		f.phases, f.hasShutdowns, f.hasRestarts = 0, true, true
+		f.phases = 0
+		f.hasShutdowns = true
+		f.hasRestarts = true
 	case lastingFaults:
-		f.phases, f.voters, f.spares = int(pick(0, 0, 1)), int(pick(3, 3, 5)), 0
+		f.phases = int(pick(0, 0, 1))
+		f.voters = int(pick(3, 3, 5))
+		f.spares = 0
 		f.hasChanges, f.hasReloads = false, false
 	case splitWrites:
-		f.phases, f.hasRestarts = min(f.phases, 5), true
+		f.phases = min(f.phases, 5)
+		f.hasRestarts = true
 	case diskFaults:
-		f.phases, f.hasStoreErrors, f.hasRestarts = min(f.phases, 3), true, true
+		f.phases = min(f.phases, 3)
+		f.hasStoreErrors = true
+		f.hasRestarts = true
 		f.hasSnapshots = f.hasSnapshots || f.exposes == halfRestored || chance(0.3)
 		f.hasSlowDisks = f.hasSlowDisks || f.exposes == shownLeftovers // the leader then writes batches
 	case partsAlone:

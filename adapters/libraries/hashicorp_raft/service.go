@@ -1,5 +1,9 @@
-// This file checks that a leader serves each kind of call once the faults have ended. Any single call
-// may fail, so each is repeated until it succeeds.
+// This file checks that a leader of hashicorp/raft serves each kind of call, once the faults of a
+// simulated cluster (main.go) have ended: writes, reads, snapshots and transfers.
+//
+// Any single call may fail, so each is repeated until it succeeds. The cluster's await polls for
+// that, and calls its second function to report the stall if there is no progress. A life is one
+// server from a start to its next crash.
 
 package main
 
@@ -43,13 +47,19 @@ func (c *cluster) succeedAt(choose func(leader *life) int, name string, call fun
 			if err == nil && isCall {
 				return true
 			}
-			if done, key, problem = nil, "no-error", "no error"; err != nil {
-				key, problem, next = err.Error(), err.Error(), time.Now().Add(unit)
+			done = nil
+			key = "no-error"
+			problem = "no error"
+			if err != nil {
+				key = err.Error()
+				problem = err.Error()
+				next = time.Now().Add(unit)
 			}
 		default:
 		}
 		if found := c.soleLeader(); found != nil && (done == nil || leader.isDown) && time.Now().After(next) {
-			if leader, isCall = found, choose(found) == found.server; isCall {
+			leader, isCall = found, choose(found) == found.server
+			if isCall {
 				done = leader.begin(func() error { return call(found) })
 			} else {
 				done = leader.transferTo(choose(leader))

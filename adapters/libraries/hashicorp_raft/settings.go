@@ -1,6 +1,7 @@
-// This file declares and draws the settings of a run of the test harness (main.go). A setting is a
-// field of raft.Config, or a choice of the application, such as the kind of its log store. The user
-// can pin each with --option.
+// This file declares and draws the settings of a run of a simulated cluster of hashicorp/raft
+// (main.go). A setting is a field of raft.Config, or a choice of the application, such as the kind
+// of its log store. The user can pin each with --option. The preset "vault" has the values of
+// HashiCorp's Vault.
 
 package main
 
@@ -91,7 +92,8 @@ func drawSettings(f features) settings {
 	if named, isNamed := pinned["settings"]; isNamed {
 		preset = named
 	}
-	config, chosen := raft.DefaultConfig(), map[string]string{}
+	config := raft.DefaultConfig()
+	chosen := map[string]string{}
 	for _, o := range options {
 		values := strings.Fields(o.draw)
 		value := values[random.Intn(len(values))]
@@ -207,17 +209,20 @@ func (o option) assign(config *raft.Config, value string) error {
 	case !field.IsValid():
 		return fmt.Errorf("this version has no Config.%s; leave the option out", o.field)
 	case field.Kind() == reflect.Bool:
-		if field.SetBool(value == "true"); value != "true" && value != "false" {
+		field.SetBool(value == "true")
+		if value != "true" && value != "false" {
 			return errors.New("choose true or false")
 		}
 	case field.Type() == reflect.TypeFor[time.Duration]():
 		duration, err := time.ParseDuration(value)
-		if field.SetInt(int64(duration)); err != nil || duration > 24*time.Hour {
+		field.SetInt(int64(duration))
+		if err != nil || duration > 24*time.Hour {
 			return errors.New("write a duration such as 500ms, of at most 24h")
 		}
 	default:
 		count, err := strconv.ParseUint(value, 10, 31)
-		if field.Set(reflect.ValueOf(count).Convert(field.Type())); err != nil {
+		field.Set(reflect.ValueOf(count).Convert(field.Type()))
+		if err != nil {
 			return errors.New("write a whole number from 0 to 2147483647")
 		}
 	}
@@ -235,7 +240,9 @@ func (node *life) drawConfig() raft.Config {
 	config := node.template
 	config.LocalID, config.Logger = idOf(node.server), newLogger(node)
 	if chance(0.4) && node.hasSlowServers {
-		config.HeartbeatTimeout, config.ElectionTimeout, config.LeaderLeaseTimeout = slowness*unit, slowness*unit, unit
+		config.HeartbeatTimeout = slowness * unit
+		config.ElectionTimeout = slowness * unit
+		config.LeaderLeaseTimeout = unit
 	}
 	node.skewClock(&config)
 	if node.tracksCommits && node.disk.commit > 0 {

@@ -1,5 +1,9 @@
-// This file makes Shutdown race with a server's work, and checks that nothing is skipped or touched
-// afterwards.
+// This file makes Shutdown race with the work of a server of hashicorp/raft, in a simulated cluster
+// (main.go). It checks that no entry is skipped, and that nothing is touched afterwards.
+//
+// A site is a place at which the library calls the simulation, such as StoreLogs. A race gives a
+// server work, waits for it to reach a site of some kind, pauses it there, and calls Shutdown. A
+// life is one server from a start to its next crash, and unit is the heartbeat timeout.
 
 package main
 
@@ -63,12 +67,14 @@ func (c *cluster) raceShutdowns() bool {
 
 func (c *cluster) raceShutdown() {
 	var start func()
-	race, rest := &shutdownRace{visits: map[string]int{}}, time.Duration(0)
+	race := &shutdownRace{visits: map[string]int{}}
+	rest := time.Duration(0)
 	locked(func() {
 		if leader := c.soleLeader(); leader != nil {
 			members := leader.members().Servers
 			race.server = serverOf(members[random.Intn(len(members))].ID)
-			race.during, race.machineStall = siteKind(random.Intn(int(noCall))), c.units(0, pick(0, 2, 2))
+			race.during = siteKind(random.Intn(int(noCall)))
+			race.machineStall = c.units(0, pick(0, 2, 2))
 			rest, start = leader.prepareWork(race)
 		}
 	})
@@ -83,7 +89,8 @@ func (c *cluster) raceShutdown() {
 	for end, isOpen := time.Now().Add(3*unit), true; isOpen; time.Sleep(unit / 10) {
 		locked(func() {
 			if c.race != nil && time.Now().After(end) {
-				if c.race = nil; c.isUp(race.server) {
+				c.race = nil
+				if c.isUp(race.server) {
 					go c.lives[race.server].shutDown(0)
 				}
 			}
@@ -104,20 +111,25 @@ func (node *life) prepareWork(race *shutdownRace) (rest time.Duration, start fun
 	}
 	switch kind := random.Intn(16); {
 	case kind == 0 && !node.hasFlooded: // the queue of the state machine fills up
-		node.hasFlooded, race.during, race.machineStall = true, noCall, 4*unit
+		node.hasFlooded = true
+		race.during = noCall
+		race.machineStall = 4 * unit
 		noteCondition("flood")
 		return 0, func() { node.burst(floodSize, unit/80) }
 	case kind < 5: // it applies its whole log at once
 		node.burst(batches, 0)
 		if chance(0.8) {
-			race.during, race.machineStall, race.awaitsMachine = storeRead, 2*unit, true
+			race.during = storeRead
+			race.machineStall = 2 * unit
+			race.awaitsMachine = true
 		}
 		return unit / 4, func() { node.restart(race.server, 0) }
 	case kind < 8: // it catches up by entries or a snapshot; as the leader, it loses its last entries
 		node.isolate(race.server)
 		node.burst(batches, 0)
 		return 2 * unit, func() {
-			if node.heal(); node.hasSnapshots {
+			node.heal()
+			if node.hasSnapshots {
 				node.begin(node.takeSnapshot)
 			}
 		}
@@ -144,14 +156,18 @@ func (node *life) raceShutdownAt(site string) (pause time.Duration) {
 		return 0
 	}
 	if kindOf(site) == machineCall {
-		pause, race.machineStall, race.awaitsMachine = race.machineStall, 0, false
+		pause = race.machineStall
+		race.machineStall = 0
+		race.awaitsMachine = false
 	} else if race.awaitsMachine {
 		return time.Nanosecond // for the goroutine of the state machine to run
 	}
-	if race.visits[site]++; kindOf(site) != race.during || !chance(1/float64(3+race.visits[site])) {
+	race.visits[site]++
+	if kindOf(site) != race.during || !chance(1/float64(3+race.visits[site])) {
 		return pause
 	}
-	if race.during = noCall; chance(0.3) {
+	race.during = noCall
+	if chance(0.3) {
 		node.callAll()
 	}
 	// The other goroutines first get as far as they can.

@@ -1,7 +1,9 @@
-// This file implements raft.SnapshotStore on a simulated disk, for the test harness (main.go).
+// This file implements raft.SnapshotStore for a simulated cluster of hashicorp/raft (main.go), and
+// checks when the library takes, compacts and releases snapshots.
 //
-// Calls go through enter or write, which may pause or crash the server. Each snapshot is checked
-// against the committed log when it is stored.
+// A life is one server from a start to its next crash. Calls go through its enter or write, which
+// may pause or crash it, and its failure draws an error. Each snapshot is compared with the
+// committed log when it is stored. breaks reports a broken promise of the library's documentation.
 
 package main
 
@@ -51,7 +53,8 @@ type snapshotUse struct {
 
 func (s snapshotStore) Create(version raft.SnapshotVersion, index, term uint64, members raft.Configuration, membersIndex uint64, _ raft.Transport) (sink raft.SnapshotSink, err error) {
 	s.node.write("Create", func() {
-		if err = s.node.failure("Create", false); err == nil {
+		err = s.node.failure("Create", false)
+		if err == nil {
 			lastItem++
 			s.node.openSinks++
 			sink = &snapshot{node: s.node, meta: raft.SnapshotMeta{
@@ -82,7 +85,8 @@ func (s snapshotStore) Open(id string) (meta *raft.SnapshotMeta, data io.ReadClo
 		for _, stored := range node.retainedSnapshots() {
 			if stored.meta.ID == id {
 				node.opened = stored
-				if err = node.loadFailure("Open"); err == nil {
+				err = node.loadFailure("Open")
+				if err == nil {
 					node.openReaders++
 					meta, data = stored.metadata(), &snapshotReader{data: bytes.NewReader(stored.data), node: node}
 				}
@@ -134,7 +138,8 @@ func (r *snapshotReader) Read(buffer []byte) (count int, err error) {
 	case toMiddle > 0:
 		buffer = buffer[:min(toMiddle, len(buffer))]
 	case toMiddle == 0:
-		if node.enter("Read", 0, func() { err = node.loadFailure("Read") }); err != nil {
+		node.enter("Read", 0, func() { err = node.loadFailure("Read") })
+		if err != nil {
 			return 0, err
 		}
 	}
@@ -154,7 +159,8 @@ func (s *snapshot) position() position { return position{s.meta.Index, s.meta.Te
 // metadata returns a copy of the snapshot's metadata, with its size.
 func (s *snapshot) metadata() *raft.SnapshotMeta {
 	meta := s.meta
-	meta.Configuration, meta.Size = meta.Configuration.Clone(), int64(len(s.data))
+	meta.Configuration = meta.Configuration.Clone()
+	meta.Size = int64(len(s.data))
 	return &meta
 }
 
@@ -164,7 +170,8 @@ func (s *snapshot) ID() string { return s.meta.ID }
 func (s *snapshot) Write(data []byte) (count int, err error) {
 	node := s.node
 	node.enter("Write", 0, func() {
-		if err = node.failure("Write", false); err == nil {
+		err = node.failure("Write", false)
+		if err == nil {
 			count = len(data)
 		} else if node.scenario == diskFaults {
 			count = random.Intn(len(data) + 1)
@@ -193,7 +200,8 @@ func (s *snapshot) Close() (err error) {
 	node.write("Close", func() {
 		node.checkRunning("SnapshotSink.Close")
 		node.openSinks--
-		if err = node.failure("Close", false); err != nil && !(node.scenario == diskFaults && s.isLocal && node.raft != nil && chance(0.5)) {
+		err = node.failure("Close", false)
+		if err != nil && !(node.scenario == diskFaults && s.isLocal && node.raft != nil && chance(0.5)) {
 			return
 		}
 		node.dropHiddenLeftovers()
@@ -207,12 +215,17 @@ func (s *snapshot) Close() (err error) {
 		slices.SortStableFunc(d.snapshots, func(a, b *snapshot) int {
 			return cmp.Or(cmp.Compare(b.meta.Term, a.meta.Term), cmp.Compare(b.meta.Index, a.meta.Index))
 		})
-		if node.highestIndex = max(node.highestIndex, s.meta.Index); !s.isLocal && node.handling != nil {
-			if node.handling.stored = s; !slices.Contains(node.retainedSnapshots(), s) {
+		node.highestIndex = max(node.highestIndex, s.meta.Index)
+		if !s.isLocal && node.handling != nil {
+			node.handling.stored = s
+			if !slices.Contains(node.retainedSnapshots(), s) {
 				node.remember(displaced, "loses that snapshot at once, since its store retains only later ones")
 			}
-		} else if d.use(s, err == nil); node.raft != nil {
-			node.recordChange()
+		} else {
+			d.use(s, err == nil)
+			if node.raft != nil {
+				node.recordChange()
+			}
 		}
 	})
 	return err
@@ -243,7 +256,8 @@ func (node *life) checkTrailing(last uint64) {
 
 // checkThreshold checks that a snapshot that nobody has asked for was due.
 func (node *life) checkThreshold() {
-	count, least := node.highestIndex-node.ownBase, node.lowest.SnapshotThreshold
+	count := node.highestIndex - node.ownBase
+	least := node.lowest.SnapshotThreshold
 	switch {
 	case node.raft == nil || node.isAsked("Snapshot") || count >= least:
 	case node.hadShortLog:
@@ -251,12 +265,14 @@ func (node *life) checkThreshold() {
 	default:
 		node.breaks(snapshotThreshold, "early", "takes a snapshot after %d entries; SnapshotThreshold is %d", count, least)
 	}
-	node.hadShortLog, node.dueSince = false, time.Time{}
+	node.hadShortLog = false
+	node.dueSince = time.Time{}
 }
 
 // checkSnapshotDue checks that an idle server does not put off a snapshot.
 func (node *life) checkSnapshotDue() {
-	d, interval := node.disk, node.highest.SnapshotInterval
+	d := node.disk
+	interval := node.highest.SnapshotInterval
 	switch {
 	case d.last < d.base().index+node.config.SnapshotThreshold || node.machine.Index <= d.base().index:
 		node.dueSince = time.Time{}

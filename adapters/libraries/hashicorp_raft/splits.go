@@ -1,5 +1,9 @@
-// This file crashes a server between two writes, or within one that the interfaces of the stores do
-// not call atomic.
+// This file crashes a server of hashicorp/raft between two writes, or within one that the
+// interfaces of the stores do not call atomic.
+//
+// The stores of the simulated cluster (main.go) call it in the runs of the scenario splitWrites.
+// The more often a run has passed a place, the less likely a crash is there, so that rare places
+// get their turn. A life is one server from a start to its next crash.
 
 package main
 
@@ -28,14 +32,18 @@ func (node *life) splits(place string) bool {
 		return false
 	}
 	site := callSite{place, node.role}
-	if node.visits[site]++; !chance(0.4 / float64(node.visits[site])) {
+	node.visits[site]++
+	if !chance(0.4 / float64(node.visits[site])) {
 		return false
 	}
-	if node.restart(node.server, 0); !node.isDown {
+	node.restart(node.server, 0)
+	if !node.isDown {
 		return false
 	}
-	if noteCondition("split write"); chance(0.6) {
-		if node.favourite = (favourite{node.server, time.Now().Add(4 * unit)}); node.leader != node.server {
+	noteCondition("split write")
+	if chance(0.6) {
+		node.favourite = (favourite{node.server, time.Now().Add(4 * unit)})
+		if node.leader != node.server {
 			node.isolate(node.leader)
 		}
 	}
@@ -58,7 +66,9 @@ func (node *life) splitsAppend(logs []*raft.Log) bool {
 // splitsDeletion may crash the server with only a part of a range deleted, which leaves no gap.
 func (node *life) splitsDeletion(first, last uint64) bool {
 	d := node.disk
-	if first, last = max(first, d.first), min(last, d.last); first >= last || !node.splits("within DeleteRange") {
+	first = max(first, d.first)
+	last = min(last, d.last)
+	if first >= last || !node.splits("within DeleteRange") {
 		return false
 	}
 	if middle := first + uint64(random.Intn(int(last-first))); last > d.base().index {

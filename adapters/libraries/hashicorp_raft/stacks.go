@@ -1,4 +1,9 @@
-// This file finds out where the goroutines of a stuck server are blocked.
+// This file finds out where the goroutines of a stuck server of hashicorp/raft are blocked, so that
+// a report of a stall can name that function.
+//
+// All servers of the simulated cluster (main.go) share one process. So each life, which is one
+// server from a start to its next crash, marks its goroutines with a profiler label, and finds them
+// again in a goroutine profile.
 
 package main
 
@@ -54,7 +59,8 @@ func (node *life) blockedIn(within string) string {
 		isLibrary := false
 		for _, line := range strings.Split(routine, "\n") {
 			words := strings.Fields(line) // #, address, function+offset, file:line
-			if isLibrary = len(words) >= 4 && strings.HasPrefix(words[2], libraryPath+"."); isLibrary {
+			isLibrary = len(words) >= 4 && strings.HasPrefix(words[2], libraryPath+".")
+			if isLibrary {
 				name, _, _ := strings.Cut(words[2], "+")
 				name, _, _ = strings.Cut(name, ".func")
 				if !strings.Contains(name, "deferError") { // the caller of a future says more

@@ -1,7 +1,10 @@
-// This file diagnoses a cluster that makes no progress although the faults have ended.
+// This file diagnoses a simulated cluster of hashicorp/raft (main.go) that makes no progress
+// although its faults have ended.
 //
-// Each likely cause is reported with its own stable key, so that different bugs stay different
-// findings.
+// It looks at each life, which is a server since its last start, and at the recent events that the
+// life remembers, such as "refusesAppendEntries". Each likely cause is reported to the checker
+// raft-ref with its own stable key, so that different bugs stay different findings. Servers that
+// are kept away are cut off on purpose, and do not count.
 
 package main
 
@@ -49,7 +52,10 @@ func (c *cluster) explainBlocked() bool {
 func (node *life) explainLag(leader *life) {
 	has := node.has
 	installs, refuses := has("accepts"+installSnapshot), has("refuses"+appendEntries)
-	after, symptom, key, text := node.refusedAfter.index, "", "no-entries", "it handles no entries"
+	after := node.refusedAfter.index
+	symptom := ""
+	key := "no-entries"
+	text := "it handles no entries"
 	switch {
 	case installs && node.conflictsWithSnapshot():
 		symptom, key, text = "snapshot loop", "snapshot-loop", "it installs snapshots again and again, and keeps a conflicting log"
@@ -139,7 +145,8 @@ func (node *life) noteLaterTerm(sent *exchange, term uint64) {
 	if node.deposedIn < sent.term && sent.term < node.deposedBy {
 		node.ledBehindAt = time.Now()
 	}
-	node.deposedIn, node.deposedBy = sent.term, term
+	node.deposedIn = sent.term
+	node.deposedBy = term
 }
 
 // supportedCandidate returns the server for which this follower has voted so recently that it need

@@ -1,5 +1,9 @@
-// This file checks what a server tells its application: its notifications, its observations and its
-// status.
+// This file checks what a server of hashicorp/raft tells its application, in a simulated cluster
+// (main.go): LeaderCh and NotifyCh, observers, the leader that it names, and Stats.
+//
+// They are compared with the server's real role and disk while it is idle, since they may lag at
+// other times. A life is one server from a start to its next crash. breaks reports a broken promise
+// of the library's documentation to the checker raft-ref.
 
 package main
 
@@ -59,7 +63,8 @@ func (node *life) registerObservers() {
 		locked(func() { node.noteObservation(o.Data) })
 		return true
 	}))
-	node.roleChannel, node.isBlocking = make(chan raft.Observation, 1), chance(0.5)
+	node.roleChannel = make(chan raft.Observation, 1)
+	node.isBlocking = chance(0.5)
 	if node.isBlocking {
 		node.roleChannel = make(chan raft.Observation, 256)
 	}
@@ -121,7 +126,9 @@ func (node *life) noteRole(before raft.RaftState) {
 	if before != raft.Shutdown && node.role != raft.Shutdown {
 		node.timerSince = time.Now()
 	}
-	node.roleSince, node.isNewInRole, node.handsOverUntil = time.Now(), true, time.Time{}
+	node.roleSince = time.Now()
+	node.isNewInRole = true
+	node.handsOverUntil = time.Time{}
 }
 
 // checkIdle checks a server all of whose goroutines wait for a message or a timer.
@@ -130,7 +137,8 @@ func (node *life) checkIdle() {
 	reported := node.members()
 	if node.reportedMembers == nil || !slices.Equal(reported.Servers, node.reportedMembers.Servers) || !slices.Equal(members.Servers, node.storedMembers.Servers) {
 		copied := reported.Clone()
-		node.reportedMembers, node.storedMembers = &copied, &members
+		node.reportedMembers = &copied
+		node.storedMembers = &members
 		clear(node.repeated)
 		node.recordStep(`"event":"other","members":`+asMembers(reported), node.shown)
 	}
@@ -179,7 +187,8 @@ func (node *life) checkNotices(members raft.Configuration) {
 			node.breaks(observations, kind, "has given its observer %d of %d "+kind, node.observed[kind], count)
 		}
 	}
-	sent, dropped := node.roleObserver.GetNumObserved(), node.roleObserver.GetNumDropped()
+	sent := node.roleObserver.GetNumObserved()
+	dropped := node.roleObserver.GetNumDropped()
 	if sent+dropped != node.roleChanges || node.isBlocking && dropped > 0 {
 		node.breaks(observerChannel, "count", "has sent %d and dropped %d of %d observations", sent, dropped, node.roleChanges)
 	}
@@ -194,7 +203,9 @@ func (node *life) checkNamedLeader() {
 	leader, isKnown := node.leaderOf[node.term]
 	isFresh := node.contactTerm == node.term && node.contactAt.After(node.roleSince) && time.Since(node.contactAt) < node.lowest.HeartbeatTimeout
 	if node.role == raft.Leader {
-		leader, isKnown, isFresh = node.server, true, true
+		leader = node.server
+		isKnown = true
+		isFresh = true
 	}
 	switch {
 	case address == "" && id == "":

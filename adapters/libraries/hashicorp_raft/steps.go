@@ -1,5 +1,6 @@
-// This file records the steps of each server, which raft-ref checks against the rules of its
-// specification.
+// This file records the steps of each server in a simulated cluster of hashicorp/raft (main.go). A
+// step is an input, the state after it, and any reply. The checker raft-ref compares each with the
+// rules of its specification of Raft. A life is one server from a start to its next crash.
 //
 // The harness observes a server whenever the library calls it. All that the main loop does for one
 // request is one step, and so is any other change between two observations. Term, vote and log are
@@ -52,7 +53,8 @@ func (node *life) observe() {
 		node.adoptLeftovers(node.raft.LastIndex())
 	}
 	node.followRequests()
-	if node.checkCommit(node.raft.CommitIndex()); node.role != before {
+	node.checkCommit(node.raft.CommitIndex())
+	if node.role != before {
 		node.noteRole(before)
 	} else if node.role == raft.Follower && latest(node.roleSince, node.calmSince).Before(time.Now()) {
 		node.leftTerm = node.term
@@ -88,13 +90,15 @@ func (node *life) view() view {
 // recordStart records the state in which a life begins.
 func (node *life) recordStart() {
 	now := node.view()
-	now.vote, node.shown.logVersion = node.disk.vote(), -1
+	now.vote = node.disk.vote()
+	node.shown.logVersion = -1
 	node.recordStep(fmt.Sprintf(`"event":"start","skips_pre_vote":%t`, node.config.PreVoteDisabled || node.isOld()), now)
 }
 
 // recordChange records any change that no request in the main loop explains.
 func (node *life) recordChange() {
-	now, event := node.view(), `"event":"other"`
+	now := node.view()
+	event := `"event":"other"`
 	if now == node.shown {
 		return
 	}
@@ -102,7 +106,8 @@ func (node *life) recordChange() {
 	case now.term <= node.shown.term:
 	case now.role == "candidate" && node.timeoutNow != "":
 		// Without a vote, it would start no further election either, but for that request.
-		if event = `"received":` + node.timeoutNow; node.isVoter() {
+		event = `"received":` + node.timeoutNow
+		if node.isVoter() {
 			node.timeoutNow = ""
 		}
 	case now.role == "candidate":
@@ -127,7 +132,8 @@ func (node *life) recordSoFar() {
 
 // recordAnswer records the step in which the server has handled a request.
 func (node *life) recordAnswer(request *delivery, response raft.RPCResponse) {
-	now, event := node.view(), `"received":`+request.asRequest()
+	now := node.view()
+	event := `"received":` + request.asRequest()
 	if request.isVote {
 		now.vote = node.disk.vote()
 	}
@@ -163,7 +169,8 @@ func (node *life) recordStep(event string, now view) {
 	if now.term != before.term || now.role != before.role || now.hasLeader != before.hasLeader {
 		clear(node.repeated)
 	}
-	node.shown, node.repeated[event] = now, true
+	node.shown = now
+	node.repeated[event] = true
 	if now != before {
 		event += fmt.Sprintf(`,"state":[%d,%d,%q,%d,%t]`, now.term, now.vote, now.role, now.commit, now.hasLeader)
 	}
@@ -176,8 +183,11 @@ func (node *life) recordStep(event string, now view) {
 // logChange returns the log as JSON: its snapshot, the number of entries that are as in the last
 // step, and the others. Entries after a gap, or in conflict with the snapshot, are no part of it.
 func (node *life) logChange() string {
-	d, kept, members := node.disk, 0, "null"
-	base, isUsable := d.base(), !node.conflictsWithSnapshot()
+	d := node.disk
+	kept := 0
+	members := "null"
+	base := d.base()
+	isUsable := !node.conflictsWithSnapshot()
 	var terms []uint64
 	var added []string
 	for index := base.index + 1; isUsable && d.log[index] != nil; index++ {
@@ -189,7 +199,8 @@ func (node *life) logChange() string {
 		}
 		terms = append(terms, log.Term)
 	}
-	if node.shownBase, node.shownTerms = base, terms; base.index > 0 {
+	node.shownBase, node.shownTerms = base, terms
+	if base.index > 0 {
 		members = asMembers(d.snapshot().meta.Configuration)
 	}
 	return fmt.Sprintf(`[%d,%d,%s,%d,[%s]]`, base.index, base.term, members, kept, strings.Join(added, ","))
@@ -212,7 +223,9 @@ func asMessage(kind string, from, to int, term uint64, fields string) string {
 
 // asRequest returns the request as the specification has it.
 func (sent *exchange) asRequest() string {
-	kind, fields, last := sent.method, "", sent.last
+	kind := sent.method
+	fields := ""
+	last := sent.last
 	switch request := sent.request.(type) {
 	case *raft.AppendEntriesRequest:
 		var texts []string
@@ -227,7 +240,8 @@ func (sent *exchange) asRequest() string {
 	case *raft.RequestVoteRequest:
 		fields = fmt.Sprintf(`,"last_log_index":%d,"last_log_term":%d,"by_transfer":%t`, last.index, last.term, sent.isTransfer)
 	case *raft.RequestPreVoteRequest:
-		kind, fields = "PreVote", fmt.Sprintf(`,"last_log_index":%d,"last_log_term":%d`, last.index, last.term)
+		kind = "PreVote"
+		fields = fmt.Sprintf(`,"last_log_index":%d,"last_log_term":%d`, last.index, last.term)
 	}
 	return asMessage(kind, sent.from, sent.to, sent.term, fields)
 }
@@ -240,7 +254,9 @@ func (sent *exchange) asReply(response raft.RPCResponse) (string, uint64) {
 	case response.Error != nil || sent.method == timeoutNow:
 		return "", 0
 	case sent.isVote:
-		if kind, fields = "RequestVoteReply", fmt.Sprintf(`,"vote_granted":%t`, isAccepted); sent.method == requestPreVote {
+		kind = "RequestVoteReply"
+		fields = fmt.Sprintf(`,"vote_granted":%t`, isAccepted)
+		if sent.method == requestPreVote {
 			kind = "PreVoteReply"
 		}
 	case isAccepted:

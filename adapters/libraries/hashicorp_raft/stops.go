@@ -1,5 +1,9 @@
-// This file lets a server stop on purpose, by a panic after an error of its disk. That ends its life,
-// and is no finding.
+// This file lets a server of hashicorp/raft stop on purpose, by a panic after an error of its disk.
+// That is no bug.
+//
+// All servers of the simulated cluster (main.go) share one process, which the panic would end. So a
+// hook in Go's runtime treats it as a crash of that server alone, and blocks the goroutine for
+// ever. A life is one server from a start to its next crash, and a unit is a heartbeat timeout.
 
 package main
 

@@ -1,8 +1,9 @@
-// This file implements raft.LogStore and raft.StableStore on a simulated disk, for the test harness
+// This file implements raft.LogStore and raft.StableStore for a simulated cluster of hashicorp/raft
 // (main.go).
 //
-// Calls go through enter or write, which may pause or crash the server, and may return an injected
-// error. Stored terms and entries are checked against the rules of Raft.
+// A life is one server from a start to its next crash. Calls go through its enter, read or write,
+// which may pause or crash it, and its failure draws an error. A failed write may leave entries on
+// the disk, called leftovers. Stored terms and entries are checked against the rules of Raft.
 
 package main
 
@@ -70,12 +71,14 @@ func (s logStore) GetLog(index uint64, log *raft.Log) (err error) {
 		// The library panics on purpose if it cannot read an entry at its start, or one to apply.
 		isSurvived := node.raft != nil && (index <= node.raft.AppliedIndex() || index > node.commitIndex)
 		if (isSurvived || node.scenario == diskFaults && !node.isRecovering) && chance(0.2) {
-			if err = node.failure("GetLog", false); err != nil {
+			err = node.failure("GetLog", false)
+			if err != nil {
 				return
 			}
 		}
 		if found := cmp.Or(node.disk.log[index], node.readLeftover(index)); found == nil {
-			if err = raft.ErrLogNotFound; node.role == raft.Leader { // it leaves its pipeline for a snapshot
+			err = raft.ErrLogNotFound
+			if node.role == raft.Leader { // it leaves its pipeline for a snapshot
 				node.disturb(0)
 			}
 		} else {
@@ -90,7 +93,8 @@ func (s logStore) StoreLog(log *raft.Log) error { return s.StoreLogs([]*raft.Log
 func (s logStore) StoreLogs(logs []*raft.Log) (err error) {
 	node, d, began := s.node, s.node.disk, time.Now()
 	node.write("StoreLogs", func() {
-		if node.checkRunning("StoreLogs"); len(logs) == 0 {
+		node.checkRunning("StoreLogs")
+		if len(logs) == 0 {
 			return
 		}
 		replaces := node.deletedAt.Equal(began)
@@ -101,7 +105,8 @@ func (s logStore) StoreLogs(logs []*raft.Log) (err error) {
 			err = node.fail("StoreLogs")
 		}
 		if err != nil {
-			if node.leaveEntries(logs); replaces {
+			node.leaveEntries(logs)
+			if replaces {
 				noteCondition(afterTruncation)
 			} else if isChange {
 				noteCondition("store error in a change")
@@ -112,7 +117,8 @@ func (s logStore) StoreLogs(logs []*raft.Log) (err error) {
 			err = fmt.Errorf("index %d does not follow index %d", logs[0].Index, d.last)
 			return
 		}
-		if node.overwriteLeftovers(logs); node.splitsAppend(logs) {
+		node.overwriteLeftovers(logs)
+		if node.splitsAppend(logs) {
 			return
 		}
 		node.remember("StoreLogs", "stores the entries from index %d up to %v", logs[0].Index, positionOf(logs[len(logs)-1]))
@@ -123,7 +129,8 @@ func (s logStore) StoreLogs(logs []*raft.Log) (err error) {
 				node.disturb(0)
 			}
 		}
-		if node.highestIndex = max(node.highestIndex, d.last); node.staged != nil {
+		node.highestIndex = max(node.highestIndex, d.last)
+		if node.staged != nil {
 			d.commit = *node.staged
 		}
 		node.observe()
@@ -134,7 +141,8 @@ func (s logStore) StoreLogs(logs []*raft.Log) (err error) {
 func (s logStore) DeleteRange(first, last uint64) (err error) {
 	node, d := s.node, s.node.disk
 	node.write("DeleteRange", func() {
-		if node.checkRunning("DeleteRange"); first > last {
+		node.checkRunning("DeleteRange")
+		if first > last {
 			node.breaks(validRanges, "", "calls DeleteRange(%d, %d)", first, last)
 		}
 		err = node.failure("DeleteRange", false)
@@ -143,18 +151,21 @@ func (s logStore) DeleteRange(first, last uint64) (err error) {
 		}
 		if err != nil {
 			var hasEffect bool
-			if first, last, hasEffect = node.failedDeletion(first, last); !hasEffect {
+			first, last, hasEffect = node.failedDeletion(first, last)
+			if !hasEffect {
 				return
 			}
 		}
-		if node.deleteLeftovers(first, last); first > d.last && node.failures > 0 {
+		node.deleteLeftovers(first, last)
+		if first > d.last && node.failures > 0 {
 			return // it only undoes a failed write
 		}
 		node.remember("DeleteRange", "deletes the entries from index %d to %d", first, last)
 		for index := max(first, d.first); index <= min(last, d.last); index++ {
 			node.checkDeleted(position{index, d.termAt(index)})
 		}
-		if node.checkTrailing(last); node.splitsDeletion(first, last) {
+		node.checkTrailing(last)
+		if node.splitsDeletion(first, last) {
 			return
 		}
 		if last > d.base().index {
@@ -171,7 +182,8 @@ func (s logStore) DeleteRange(first, last uint64) (err error) {
 }
 
 func (s logStore) StageCommitIndex(index uint64) error {
-	node, began := s.node, time.Now()
+	node := s.node
+	began := time.Now()
 	err := node.read("StageCommitIndex", func() { node.staged = &index })
 	locked(func() {
 		if node.deletedAt.Equal(began) { // the next write still belongs to that truncation
@@ -216,7 +228,8 @@ func (node *life) storeTerm(term uint64) {
 	} else if node.role == raft.Candidate {
 		node.checkStands()
 	}
-	if node.disk.numbers[termKey] = term; overtakes && node.termSources[term] != "" {
+	node.disk.numbers[termKey] = term
+	if overtakes && node.termSources[term] != "" {
 		node.recordChange()
 	}
 	node.observe()
@@ -241,8 +254,10 @@ func (s stableStore) set(key string, value any, act func()) (err error) {
 	})
 	node.write(key, func() {
 		if key == termKey && node.scenario == diskFaults { // the library panics on purpose
-			if err = node.failure(key, false); err != nil {
-				node.failedTerm, node.isBetweenWrites = max(node.failedTerm, value.(uint64)), false
+			err = node.failure(key, false)
+			if err != nil {
+				node.failedTerm = max(node.failedTerm, value.(uint64))
+				node.isBetweenWrites = false
 				return
 			}
 		}
@@ -250,7 +265,8 @@ func (s stableStore) set(key string, value any, act func()) (err error) {
 		// vote as a crash does.
 		if key != termKey {
 			mayTear := node.hasTornWrites && node.scenario != undirected
-			if err = node.failure(key, false); err != nil && (!node.isBetweenWrites || mayTear) {
+			err = node.failure(key, false)
+			if err != nil && (!node.isBetweenWrites || mayTear) {
 				if node.isBetweenWrites {
 					noteCondition("torn write")
 				}
@@ -262,8 +278,10 @@ func (s stableStore) set(key string, value any, act func()) (err error) {
 		}
 		node.remember(key, "stores %s = %v", key, value)
 		act()
-		if node.isBetweenWrites, node.tearsVote = false, false; key != termKey {
-			node.storedAt, node.storedKey = time.Now(), key
+		node.isBetweenWrites, node.tearsVote = false, false
+		if key != termKey {
+			node.storedAt = time.Now()
+			node.storedKey = key
 		}
 		if string(node.disk.values[candidateKey]) == string(addressOf(node.server)) { // in either order of the writes
 			node.ownVote = node.disk.numbers[voteTermKey]

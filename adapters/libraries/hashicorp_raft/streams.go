@@ -1,5 +1,9 @@
-// This file implements raft.StreamLayer in memory, so that the library's NetworkTransport runs in
-// virtual time.
+// This file implements raft.StreamLayer, the sockets below hashicorp/raft's NetworkTransport, in
+// memory.
+//
+// The tests of that transport (parts_transports.go) run in virtual time, in which a real socket
+// cannot be awaited. They also read the counts here, to find connections that are leaked or not
+// reused.
 
 package main
 
@@ -32,7 +36,10 @@ type streamLayer struct {
 func (all streamLayers) listen(address raft.ServerAddress, config raft.NetworkTransportConfig) (*raft.NetworkTransport, *streamLayer) {
 	s := &streamLayer{peers: all, address: address, arrivals: make(chan net.Conn, 64), closed: make(chan struct{})}
 	s.close = sync.OnceFunc(func() { close(s.closed) })
-	all[address], config.Stream, config.Logger, config.Timeout = s, s, hclog.NewNullLogger(), time.Second
+	all[address] = s
+	config.Stream = s
+	config.Logger = hclog.NewNullLogger()
+	config.Timeout = time.Second
 	return raft.NewNetworkTransportWithConfig(&config), s
 }
 

@@ -1,7 +1,9 @@
-// This file checks that a server acts neither before nor long after its timeouts.
+// This file checks that a server of hashicorp/raft acts neither before nor long after its timeouts,
+// in a simulated cluster (main.go). It also reloads those timeouts.
 //
-// Computing takes no virtual time, so the bounds are exact. A server is late only by the time in
-// which the harness has not delayed it.
+// Computing takes no virtual time, so the bounds are exact. Only the time in which the simulation
+// has not disturbed a server, as by a pause, counts towards its being late. A life is one server
+// from a start to its next crash. breaks reports a broken promise of the library's documentation.
 
 package main
 
@@ -79,14 +81,17 @@ func (node *life) noteContact(request *delivery, isAccepted bool) {
 	case request.method == requestPreVote || request.term < node.term && !isAccepted:
 	case request.isVote:
 		if isAccepted {
-			if node.heardAt = time.Now(); node.shown.term != request.term || node.shown.vote != request.from {
+			node.heardAt = time.Now()
+			if node.shown.term != request.term || node.shown.vote != request.from {
 				node.votedAt, node.votedFor = request.takenAt, request.from
 			}
 		}
 	default:
 		// A paused main loop may have timed out before a fast heartbeat.
-		if node.heardAt = time.Now(); isAccepted && (node.handling == request || node.delayed == 0) {
-			node.contactAt, node.contactTerm = latest(node.contactAt, request.takenAt), request.term
+		node.heardAt = time.Now()
+		if isAccepted && (node.handling == request || node.delayed == 0) {
+			node.contactAt = latest(node.contactAt, request.takenAt)
+			node.contactTerm = request.term
 		}
 	}
 }
@@ -95,7 +100,8 @@ func (node *life) noteContact(request *delivery, isAccepted bool) {
 func (node *life) noteReply(sent *exchange, got reply) {
 	its := &node.links[sent.to]
 	term, _ := outcomeOf(got.RPCResponse)
-	its.heardAt, node.seenTerm = time.Now(), max(node.seenTerm, term)
+	its.heardAt = time.Now()
+	node.seenTerm = max(node.seenTerm, term)
 	switch {
 	case sent.term < node.term && term > sent.term && !sent.isVote:
 		node.oldRefusalAt = time.Now()
@@ -157,7 +163,8 @@ func (node *life) checkTimedOut() {
 
 // checkStands checks a candidate that stores a new term.
 func (node *life) checkStands() {
-	waited, least := time.Since(node.stoodAt), node.lowest.ElectionTimeout
+	waited := time.Since(node.stoodAt)
+	least := node.lowest.ElectionTimeout
 	if !node.stoodAt.Before(node.roleSince) && node.stoodAt.After(node.calmSince) && node.timeoutNow == "" && waited < least {
 		node.breaks(electionTimeout, "early", "starts another election after %v; ElectionTimeout is %v", waited.Truncate(time.Millisecond), least)
 	}
@@ -211,15 +218,19 @@ func (node *life) checkLink(peer int) {
 func (node *life) reload() {
 	before, wanted := reloadableOf(node.config), reloadableOf(node.template)
 	if chance(0.3) {
-		wanted.HeartbeatTimeout, wanted.ElectionTimeout = 2*unit, slowness*unit
+		wanted.HeartbeatTimeout = 2 * unit
+		wanted.ElectionTimeout = slowness * unit
 	}
 	if chance(0.5) {
-		wanted.TrailingLogs, wanted.SnapshotThreshold = wanted.TrailingLogs+2, wanted.SnapshotThreshold+3
+		wanted.TrailingLogs = wanted.TrailingLogs + 2
+		wanted.SnapshotThreshold = wanted.SnapshotThreshold + 3
 		wanted.SnapshotInterval *= 2
 	}
-	expected, isValid := wanted, chance(0.8)
+	expected := wanted
+	isValid := chance(0.8)
 	if !isValid {
-		expected, wanted.ElectionTimeout = before, wanted.HeartbeatTimeout/2
+		expected = before
+		wanted.ElectionTimeout = wanted.HeartbeatTimeout / 2
 	}
 	err := node.raft.ReloadConfig(wanted)
 	if found := node.raft.ReloadableConfig(); isValid != (err == nil) || found != expected {
@@ -227,7 +238,9 @@ func (node *life) reload() {
 	}
 	noteCondition("reload")
 	node.remember("reload", "is asked to reload its settings as %+v", wanted)
-	c, low, high := &node.config, &node.lowest, &node.highest
+	c := &node.config
+	low := &node.lowest
+	high := &node.highest
 	adopt(expected.HeartbeatTimeout, &c.HeartbeatTimeout, &low.HeartbeatTimeout, &high.HeartbeatTimeout)
 	adopt(expected.ElectionTimeout, &c.ElectionTimeout, &low.ElectionTimeout, &high.ElectionTimeout)
 	adopt(expected.SnapshotInterval, &c.SnapshotInterval, &low.SnapshotInterval, &high.SnapshotInterval)

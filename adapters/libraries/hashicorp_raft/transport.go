@@ -1,8 +1,10 @@
-// This file implements raft.Transport on a simulated network, for the test harness (main.go).
+// This file implements raft.Transport for a simulated cluster of hashicorp/raft (main.go).
 //
 // An RPC passes through send, travel, the receiver's handle, and receive. On the way, the network's
-// carry may delay or lose it. Requests and replies are checked, and written to the wire: the recording
-// that the checker raft-ref reads.
+// carry may delay or lose it. Requests and replies are checked, and written to the wire: the
+// recording that the checker raft-ref reads. A life is one server from a start to its next crash,
+// and unit is the heartbeat timeout. breaks reports a broken promise of the library's
+// documentation.
 
 package main
 
@@ -128,9 +130,11 @@ func (node *life) checkStopped(peer int, term uint64) {
 	}
 	its := &node.links[peer]
 	if its.lateTerm != term {
-		its.lateTerm, its.lateAppends = term, 0
+		its.lateTerm = term
+		its.lateAppends = 0
 	}
-	if its.lateAppends++; its.lateAppends > 2 {
+	its.lateAppends++
+	if its.lateAppends > 2 {
 		node.breaks(stopsReplication, "", "keeps sending entries of term %d to server %d after it has stepped down", term, peer)
 	}
 }
@@ -168,7 +172,8 @@ func (t transport) RequestPreVote(id raft.ServerID, _ raft.ServerAddress, reques
 
 func (t transport) TimeoutNow(id raft.ServerID, _ raft.ServerAddress, request *raft.TimeoutNowRequest, response *raft.TimeoutNowResponse) error {
 	locked(func() {
-		if t.node.observe(); !t.node.isDown {
+		t.node.observe()
+		if !t.node.isDown {
 			t.node.checkTarget(serverOf(id))
 		}
 	})
@@ -221,7 +226,8 @@ func (node *life) send(id raft.ServerID, request any, snapshot []byte) (sent *ex
 	to := serverOf(id)
 	var asked message
 	locked(func() {
-		if asked = messageOf(request); asked.method == requestVote || asked.method == requestPreVote {
+		asked = messageOf(request)
+		if asked.method == requestVote || asked.method == requestPreVote {
 			node.askedAt = time.Now()
 		}
 		if asked.method == requestPreVote {
@@ -234,7 +240,8 @@ func (node *life) send(id raft.ServerID, request any, snapshot []byte) (sent *ex
 	var delay time.Duration
 	locked(func() {
 		if node.isFaultFree && asked.method != heartbeat {
-			if node.sent[to]++; node.sent[to] > congestedAfter {
+			node.sent[to]++
+			if node.sent[to] > congestedAfter {
 				delay = unit / 4
 			}
 		}
@@ -273,10 +280,12 @@ func (node *life) send(id raft.ServerID, request any, snapshot []byte) (sent *ex
 // of the header of an old server.
 func (node *life) checkPromised(sent *exchange) {
 	address := string(addressOf(node.server))
-	header, deprecated := sent.header(), address
+	header := sent.header()
+	deprecated := address
 	switch request := sent.request.(type) {
 	case *raft.AppendEntriesRequest:
-		if deprecated = string(request.Leader); len(request.Entries) > node.config.MaxAppendEntries {
+		deprecated = string(request.Leader)
+		if len(request.Entries) > node.config.MaxAppendEntries {
 			node.breaks(maxAppendEntries, "request", "sends %d entries at once; MaxAppendEntries is %d", len(request.Entries), node.config.MaxAppendEntries)
 		}
 	case *raft.InstallSnapshotRequest:
@@ -336,10 +345,12 @@ func (node *life) receive(sent *exchange, done <-chan any, response any) error {
 		}
 		record("return", `"call":%d`, got.call)
 		node.noteReply(sent, got)
-		if node.recordReply(sent, got); sent.isVote && !got.isAccepted {
+		node.recordReply(sent, got)
+		if sent.isVote && !got.isAccepted {
 			node.remember("refused"+sent.method, "is refused %v by server %d", sent.message, sent.to)
 		}
-		if err = got.sent.Error; got.sent.Response != nil {
+		err = got.sent.Error
+		if got.sent.Response != nil {
 			reflect.ValueOf(response).Elem().Set(reflect.ValueOf(got.sent.Response).Elem())
 		}
 		if got.isAccepted && !sent.isVote && sent.term == node.term {

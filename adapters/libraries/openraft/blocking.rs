@@ -1,4 +1,9 @@
-//! Finds out what a blocked main task waits for, and so tells a wait from a deadlock.
+//! Tells a wait of openraft's main task, `RaftCore`, from a deadlock.
+//!
+//! After each event of the checker raft-ref, the adapter asks that task of the server (`Node`) for
+//! its state. If it does not answer, this module ends in turn whatever it may wait for: the state
+//! machine, a read of the log, an RPC, a timer. Waiting for either of the last two is reported as a
+//! broken promise. If nothing helps, the caller reports a deadlock.
 
 use crate::network::Failure;
 use crate::promises::NO_WAIT_FOR_A_PEER;

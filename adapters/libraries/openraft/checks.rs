@@ -1,5 +1,9 @@
-//! Checks the promises that hold in every step: limits, metrics, leases and compaction. This is part
-//! of the adapter, the program through which the checker raft-ref drives openraft.
+//! Checks the promises of openraft's documentation that hold in every step: limits, metrics, leases
+//! and compaction. This is part of the adapter, the program through which the checker raft-ref
+//! drives openraft.
+//!
+//! A `Node` is one running server, and its `Host` is the simulated storage and network around it.
+//! `expect(PROMISE, holds, ...)` reports a breach to raft-ref.
 
 use crate::api::{self, LogId};
 use crate::disk::Contents;

@@ -1,7 +1,8 @@
 //! Turns the requests of clients and operators into calls of openraft's API: writes, reads, log
 //! compaction and membership changes. This is part of the adapter, the program through which the
-//! checker raft-ref drives openraft one event at a time. A call is a task that may finish in a later
-//! event, and adds its answer to the effects of that event.
+//! checker raft-ref drives openraft one event at a time. A call is a task that may finish in a
+//! later event, and adds its answer to the effects of that event. A `Node` is one running server,
+//! and its `host` is the simulated storage and network around it.
 
 use crate::fingerprint::digest;
 use crate::promises::*;

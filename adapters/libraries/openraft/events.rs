@@ -1,5 +1,9 @@
-//! The calls and faults that only openraft has. The adapter, the program through which the checker
-//! raft-ref drives openraft, declares them as events of its own.
+//! Declares and handles the calls and faults of openraft that the checker raft-ref may cause at a
+//! server (`Node`), besides its standard events such as timeouts and messages.
+//!
+//! An event that is `like` a standard event is checked as that event. One that `arms` prepares a
+//! later fault. A `listed` event comes only when the server lists it as due or offered. `expect`
+//! reports a broken promise of openraft's documentation.
 
 use crate::clients::Ends;
 use crate::network::Failure;

@@ -29,7 +29,8 @@ impl SharedHost {
 
     /// Reads for a replication task, which must expect a delay, and only some of the entries.
     pub async fn entries_to_send(&self, start: u64, end: u64) -> io::Result<Vec<Entry>> {
-        if mem::take(&mut self.get().slow_reads.delays_next) {
+        let is_delayed = mem::take(&mut self.get().slow_reads.delays_next);
+        if is_delayed {
             let (sender, turn) = oneshot::channel();
             self.get().slow_reads.delayed = Some(sender);
             let _ = turn.await;

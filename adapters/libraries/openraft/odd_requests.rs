@@ -1,4 +1,9 @@
-//! Makes the requests that openraft's API allows, but that few applications make.
+//! Makes changes of members that openraft's API allows, but that few applications make, since they
+//! change nothing.
+//!
+//! The checker raft-ref causes them by an event at a running server (`Node`), whose argument
+//! selects the change. If the members differ afterwards, that is reported as a broken promise of
+//! openraft's documentation.
 
 use crate::types::{everyone, members, nodes};
 use crate::{clients::Ends, promises::CHANGE_RESULT, Node};

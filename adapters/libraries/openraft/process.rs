@@ -1,5 +1,7 @@
 //! The application's process around a `Raft`: it starts the server, and outlives its stop after a
-//! storage error. This is the part of the adapter to which raft-ref sends the events.
+//! storage error. This is the part of the adapter for openraft to which the checker raft-ref sends
+//! its events, such as a timeout or a restart. A `Node` is the running `Raft`, and its `Host` is
+//! the simulated storage and network, which outlive it.
 //!
 //! A stop has two steps, so that raft-ref checks all that the server still does. The first ends
 //! when the main task has ended and all other tasks wait. In the second, the due event `SHUTDOWN`,

@@ -1,7 +1,9 @@
-//! The further points at which a server can crash with the setting `split_writes`.
+//! Splits the storage calls of openraft into several writes, so that the checker raft-ref can crash
+//! a server between them. It applies to the runs with the setting `split_writes`.
 //!
 //! `RaftLogStorage` demands that writes keep their order and leave no hole, but not that a call is
-//! atomic. Nothing orders the writes of the log store and those of the state machine.
+//! atomic. Nothing orders the writes of the log store and those of the state machine. A `Host` is
+//! one server's simulated storage and network.
 
 use crate::api::{self, LogId};
 use crate::disk::{Contents, Store, Write};

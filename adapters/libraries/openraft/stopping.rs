@@ -1,8 +1,9 @@
-//! Checks that use a server up: shutdown, storage errors and timers. This is part of the adapter, the
-//! program through which the checker raft-ref drives openraft.
+//! Checks the promises of openraft's documentation on shutdown, storage errors and timers. This is
+//! part of the adapter, the program through which the checker raft-ref drives openraft.
 //!
-//! Each check is the prelude to a restart: it begins in whatever state the run has reached, and its
-//! messages and writes are discarded. process.rs has the stops that raft-ref sees.
+//! These checks leave a server (`Node`) unfit to go on. So each is the prelude to a restart: it
+//! begins in whatever state the run has reached, and its messages and writes are discarded.
+//! `expect` reports a breach. process.rs has the stops that raft-ref sees.
 
 use crate::api::{self, errors::Fatal, AppendRequest, Entry, LogId, Vote, VoteRequest};
 use crate::host::{Host, SharedHost};

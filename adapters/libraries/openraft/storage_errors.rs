@@ -1,5 +1,10 @@
-//! The errors that the log store and the state machine return, and raft-ref's events that cause
-//! them. `raft-ref adapter protocol` describes these events under "Disk faults".
+//! Decides which calls of openraft's simulated log store and state machine return errors.
+//!
+//! The checker raft-ref causes them by events. One kind *arms* a single error: for a write or a
+//! sync, its argument is three times the number of calls that succeed first, plus the way in which
+//! the next fails. Another makes all such calls fail until the disk recovers. The storage asks
+//! `StorageErrors::outcome` at each call. `raft-ref adapter protocol` describes these events under
+//! "Disk faults".
 
 use crate::events::{like, listed, numbered};
 use crate::fingerprint::digest;

@@ -1,5 +1,9 @@
 //! Turns raft-ref's timeouts into the passing of time on a server's clock. This is part of the
 //! adapter, the program through which the checker raft-ref drives openraft one event at a time.
+//!
+//! A `Node` is one running server. raft-ref says only which timeout is to occur, and the clock
+//! advances far enough for it. The returned `Activity` tells the server's fingerprint whether
+//! private state may have changed.
 
 use crate::fingerprint::Activity;
 use crate::network::Failure;

@@ -1,5 +1,10 @@
-//! Makes one call of raft-rs, and checks the library's promises about it. This is part of the
-//! adapter, the program through which the checker raft-ref drives raft-rs one event at a time.
+//! Makes one call of raft-rs, and checks it against the promises of the library's documentation.
+//! This is part of the adapter, the program through which the checker raft-ref drives raft-rs one
+//! event at a time.
+//!
+//! A `Peer` is one server: a `RawNode` with the application around it. `Peer::call` copies the
+//! node's state, makes the call, and hands both states and the new messages to the modules
+//! `check_*`.
 
 use crate::protocol::Id;
 use crate::{storage::Store, Peer};

@@ -1,5 +1,9 @@
 //! Checks what raft-rs promises about elections: who campaigns and votes, the election timer, the
 //! leader that a server names, and transfers of leadership.
+//!
+//! The checker raft-ref drives each `Peer`, a `RawNode` with its application. After every call of
+//! the node, these checks compare its state with that before the call, which `Completed` holds.
+//! `require!(PROMISE, condition, ...)` reports a broken promise of the library's documentation.
 
 use crate::calls::{Call, Completed};
 use crate::model_members::election_result;

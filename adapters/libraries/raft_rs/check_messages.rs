@@ -1,7 +1,9 @@
 //! Checks that a server of raft-rs answers requests, and adopts its leader's commit index.
 //!
-//! Raft allows any message to be lost, and a later heartbeat makes up for most. So neither the
-//! rules of Raft nor the goals of progress notice an answer that is never made.
+//! Raft allows any message to be lost, and a later heartbeat makes up for most. So the checker
+//! raft-ref would not notice an answer that is never made, by its rules of safety or of progress.
+//! These checks run after every call of a `Peer`, a `RawNode` with its application. `Completed` has
+//! that call and the messages that it has made. `require!` reports a broken promise of the library.
 
 use crate::calls::{Call, Completed};
 use crate::Peer;

@@ -1,5 +1,9 @@
 //! Checks what raft-rs promises about a `Ready` and about its log's indexes, against what the
 //! application has been handed, has written and has applied.
+//!
+//! A `Peer` is a `RawNode` with that application, as the checker raft-ref drives it. It takes each
+//! `Ready` through this module. `require!(PROMISE, condition, ...)` reports a broken promise of the
+//! library's documentation to raft-ref.
 
 use crate::calls::Completed;
 use crate::storage::{position_of, Store};

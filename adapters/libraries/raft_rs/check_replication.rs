@@ -1,5 +1,10 @@
 //! Checks what raft-rs promises about replication: the limits of flow control, a leader's
 //! `Progress` for each follower, the commit index, and a follower's answers.
+//!
+//! The checks run after every call of a `Peer`, a `RawNode` with its application, which the checker
+//! raft-ref drives. `Completed` has that call, the state before it and the messages that it has
+//! made. `require!(PROMISE, condition, ...)` reports a broken promise of the library's
+//! documentation.
 
 use crate::calls::{Call, Completed, Replication};
 use crate::model_members::quorum_index;

@@ -1,5 +1,9 @@
 //! Checks what raft-rs promises to its callers: the results of `step` and of proposals, the
 //! bookkeeping of reads, and the status.
+//!
+//! A `Peer` is a `RawNode` with its application, as the checker raft-ref drives it. `Completed` is
+//! one call of the node, with the state before it and the messages that it has made.
+//! `require!(PROMISE, condition, ...)` reports a broken promise of the library's documentation.
 
 use crate::calls::{Call, Completed};
 use crate::model_members::election_result;

@@ -1,5 +1,10 @@
-//! Declares and handles the calls and storage faults of raft-rs for which the checker raft-ref has
-//! no standard event. It searches, shortens and saves them under these names.
+//! Declares and handles the calls and storage faults of raft-rs that the checker raft-ref may
+//! cause, besides its standard events such as timeouts and messages. Saved runs contain their
+//! names.
+//!
+//! An event that is `like` a standard event is checked as that event. One that `arms` prepares a
+//! later fault. A `listed_only` event comes only when the server, a `Peer`, lists it as due or
+//! offered. `require!` reports a broken promise of the library's documentation.
 
 use crate::calls::Call;
 use crate::members::single_change;

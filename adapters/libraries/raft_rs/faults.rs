@@ -1,5 +1,8 @@
-//! The errors that raft-rs allows its `Storage` to return: entries that are fetched later or
-//! compacted meanwhile, and snapshots that are not ready.
+//! Injects the errors that raft-rs allows its `Storage` to return, and must survive: entries that
+//! are fetched later or compacted meanwhile, and snapshots that are not ready.
+//!
+//! The simulated `Store` of a server under test asks its `Faults` before each such read. The
+//! checker raft-ref turns them on by a run's settings and events, and decides when a fetch returns.
 
 use crate::{protocol::Id, storage::Store};
 use raft::{GetEntriesContext, RawNode, Result, StorageError};
@@ -55,7 +58,14 @@ impl Faults {
 
     /// Returns whether a snapshot is not ready. A slow one is ready at the second request.
     pub fn delays_snapshot(&mut self, to: Id) -> bool {
-        self.snapshot_source == "slow" && !self.preparing.remove(&to) && self.preparing.insert(to)
+        if self.snapshot_source != "slow" {
+            return false;
+        }
+        let is_ready = self.preparing.remove(&to);
+        if !is_ready {
+            self.preparing.insert(to);
+        }
+        !is_ready
     }
 }
 

@@ -1,5 +1,9 @@
-//! Compares the containers of raft-rs with plain vectors, under random operations: `MemStorage`,
+//! Tests the containers of raft-rs against plain vectors, under random operations: `MemStorage`,
 //! `RaftLog` and `Inflights`.
+//!
+//! The tests need no cluster, and run once in the adapter through which the checker raft-ref drives
+//! raft-rs. `node(3)` is a new server 1 of three voters. `require!` and `require_eq!` report a
+//! difference as a broken promise of the library's documentation.
 
 use crate::check_ready::excessive_size;
 use crate::models::{flush, node, Random};

@@ -1,5 +1,9 @@
 //! Models quorums and changes of members with plain sets, and compares raft-rs with that model
 //! under random changes, valid or not, among nine servers.
+//!
+//! The comparison needs no cluster, and runs once in the adapter through which the checker raft-ref
+//! drives raft-rs. `require_eq!` reports a difference as a broken promise of the library's
+//! documentation. The checks of running servers use the same model of quorums.
 
 use crate::members::{self, single_change};
 use crate::models::{message, node, Random};

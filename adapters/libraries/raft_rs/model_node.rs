@@ -1,5 +1,8 @@
-//! Checks single nodes of raft-rs in the uses that the checker's runs lack: any settings, valid or
-//! not, timers that run tick by tick, and proposals of several entries.
+//! Tests single nodes of raft-rs in the uses that the cluster runs of the checker raft-ref lack:
+//! any settings, valid or not, timers that run tick by tick, and proposals of several entries.
+//!
+//! `node(3)` is a new server 1 of three voters, and `flush` handles its next `Ready`. `require!`
+//! and `require_eq!` report a broken promise of the library's documentation to raft-ref.
 
 use crate::members::single_change;
 use crate::models::{flush, make_leader, message, node, proposal, try_node, Random};

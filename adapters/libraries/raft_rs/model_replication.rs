@@ -1,5 +1,8 @@
-//! Checks single nodes of raft-rs in the states of replication that the checker's runs seldom
-//! reach: logs that differ in many terms, requested snapshots, and long batches.
+//! Tests single nodes of raft-rs in the states of replication that the cluster runs of the checker
+//! raft-ref seldom reach: logs that differ in many terms, requested snapshots, and long batches.
+//!
+//! `node(3)` is a new server 1 of three voters, and `flush` handles its next `Ready`. `require!`
+//! and `require_eq!` report a broken promise of the library's documentation to raft-ref.
 
 use crate::models::{flush, make_leader, message, node, Random};
 use crate::protocol::Position;

@@ -1,5 +1,9 @@
-//! Runs public parts of raft-rs alone, and compares them with simple models. That covers the uses
-//! that a small cluster cannot have, such as nine voters, invalid settings, or uninitialized nodes.
+//! Runs the tests of single parts of raft-rs, the modules `model_*`, and has their shared helpers.
+//!
+//! The checker raft-ref drives small clusters of raft-rs, which cannot have uses such as nine
+//! voters, invalid settings, or uninitialized nodes. So one of its events runs these tests, which
+//! compare the library with simple models. A difference is a broken *promise* of the library's
+//! documentation.
 
 use crate::protocol::{BrokenPromise, Id, Members, Position};
 use crate::storage::{Image, Store};

@@ -1,4 +1,9 @@
-//! Makes the requests that raft-rs's API allows, but that few applications make.
+//! Makes the requests that raft-rs's API allows, but that few applications make, such as a change
+//! of members that changes nothing.
+//!
+//! The checker raft-ref causes each by an event at a `Peer`, a `RawNode` with its application.
+//! Those that would disturb the cluster go to a separate leader instead. `require!` reports a
+//! broken promise of the library's documentation.
 
 use crate::members::single_change;
 use crate::model_replication::replicating_leader;

@@ -1,5 +1,9 @@
-//! The errors of a `Storage` after which raft-rs documents that a node is inoperable, and the stop
-//! of that node. The library never writes, so no other call of the disk can return an error to it.
+//! Makes reads of the `Storage` of raft-rs fail, and handles the stop of the node that follows.
+//!
+//! An event of the checker raft-ref *arms* an error, which strikes at a later read. raft-rs
+//! documents that a node is then inoperable, so its panic counts as a deliberate stop of the
+//! server, a `Peer`, and not as a bug. The library never writes, so no other call of the disk can
+//! return an error to it.
 
 use crate::protocol::{expected_panic, DiskHealth, ListedEvent};
 use crate::{storage::Store, Peer};

@@ -37,7 +37,12 @@ impl Peer {
             }
             self.apply_backlog(); // the state machine takes entries and snapshots in order
         }
-        while self.has_ready() && !self.is_batching() && self.process_ready() {}
+        while self.has_ready() && !self.is_batching() {
+            let had_work = self.process_ready();
+            if !had_work {
+                break;
+            }
+        }
         self.note_unsent();
     }
 
@@ -192,7 +197,9 @@ impl Peer {
         if self.is_batching() {
             return; // a server compacts between one `Ready` and the next batch
         }
-        if self.node.mut_store().compact(index).expect("a compaction of applied entries") {
+        let has_compacted =
+            self.node.mut_store().compact(index).expect("a compaction of applied entries");
+        if has_compacted {
             self.writes.push_back(Write { image: self.node.store().image(), ..Write::default() });
             if !self.is_asynchronous() {
                 self.complete_write();

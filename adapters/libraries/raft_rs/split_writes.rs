@@ -1,4 +1,6 @@
-//! The contents that a crash can leave on a disk while a `Ready` is stored.
+//! Computes what a crash can leave on the simulated disk of a raft-rs server while a `Ready` is
+//! stored, so that the checker raft-ref can crash it at each such point. An `Image` is the whole
+//! content of a disk.
 //!
 //! The library's guide (lib.rs, "Processing the Ready State") stores the snapshot, the entries and
 //! the hard state in this order, and does not ask for an atomic write.

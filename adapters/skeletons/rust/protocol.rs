@@ -1,4 +1,7 @@
-//! The adapter protocol of raft-ref, which `raft-ref adapter protocol` prints.
+//! Connects a Raft in Rust to raft-ref, which checks it against the rules of Raft. raft-ref starts
+//! this program, the adapter, and sends it one event at a time as a line of JSON, such as "server 1
+//! times out". Each reply has that server's messages and new state. `raft-ref adapter protocol`
+//! prints the full protocol.
 //!
 //! This file is the same for every Raft: implement [`Server`], and call [`serve`]. Keep the
 //! simulation files in the same directory.

@@ -1,4 +1,6 @@
-// This file replaces ../../api_threads.go for etcd's Raft library 3.5, which has no storage threads.
+// This file stands in for the parts of a message that etcd's Raft library got with its storage
+// threads in 3.6. For 3.5, the build puts it in place of ../../api_threads.go, so that the rest of
+// the adapter, through which the checker raft-ref drives that library, compiles unchanged.
 
 package main
 

@@ -1,5 +1,7 @@
-// This file replaces ../../api.go for etcd's Raft library since 3.7, where protobuf messages and
-// their scalar fields are pointers.
+// This file wraps the protobuf types of etcd's Raft library since 3.7, where messages and their
+// scalar fields are pointers. The adapter, through which the checker raft-ref drives that library,
+// uses these aliases and helpers so that its other files compile with every version. For 3.7, the
+// build puts this file in place of ../../api.go.
 
 package main
 

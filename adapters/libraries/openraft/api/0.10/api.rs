@@ -1,4 +1,9 @@
-//! The types, calls and behaviour of openraft 0.10 that differ in other versions.
+//! Connects the adapter, through which the checker raft-ref drives openraft, to version 0.10.
+//!
+//! Each version has such a module `api` with the same names, so that the rest of the adapter
+//! compiles with any. It has the version's types, its behaviour (`DESIGN`), and the calls that only
+//! it offers, as events that raft-ref may cause. A `Node` is one running server, and `SharedHost`
+//! is its simulated storage and network.
 
 mod network;
 mod pipeline;

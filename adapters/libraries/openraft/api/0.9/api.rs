@@ -1,4 +1,9 @@
-//! The types, calls and behaviour of openraft 0.9 that differ in other versions.
+//! Connects the adapter, through which the checker raft-ref drives openraft, to version 0.9.
+//!
+//! Each version has such a module `api` with the same names, so that the rest of the adapter
+//! compiles with any. It has the version's types, its behaviour (`DESIGN`), and the events that
+//! raft-ref may cause only in this version. `SharedHost` is a server's simulated storage and
+//! network.
 
 mod network;
 mod runtime;

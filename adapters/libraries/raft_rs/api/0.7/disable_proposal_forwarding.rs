@@ -1,4 +1,7 @@
-//! Stands in for a setting that 0.7.0 lacks: its followers always forward proposals.
+//! Stands in for a setting that raft-rs 0.7.0 lacks: its followers always forward proposals.
+//!
+//! The adapter through which the checker raft-ref drives raft-rs is built with this file, or with
+//! its namesake in ../unreleased, so that its other files compile with both versions.
 
 use crate::protocol::{Id, Init};
 use raft::Config;

@@ -1,4 +1,6 @@
-//! The setting `disable_proposal_forwarding` of the branch master.
+//! Lets the checker raft-ref vary `disable_proposal_forwarding`, with which a follower of raft-rs
+//! drops proposals. Only the branch master has that setting. For 0.7.0, the adapter is built with
+//! this file's namesake in ../0.7.
 
 use crate::protocol::{Id, Init, PerServer};
 use crate::settings::field;

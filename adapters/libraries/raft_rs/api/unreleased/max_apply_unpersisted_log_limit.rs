@@ -1,4 +1,6 @@
-//! The setting `max_apply_unpersisted_log_limit` of the branch master, which TiKV uses.
+//! Lets the checker raft-ref vary `max_apply_unpersisted_log_limit`, with which a leader of raft-rs
+//! applies committed entries before it has stored them, as in TiKV. Only the branch master has that
+//! setting. For 0.7.0, the adapter is built with this file's namesake in ../0.7.
 
 use crate::{protocol::Init, settings::field, storage::Store};
 use raft::{Config, Raft};

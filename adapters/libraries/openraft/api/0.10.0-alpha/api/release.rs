@@ -1,4 +1,9 @@
-//! The parts of openraft 0.10.0-alpha.34 that 0.10.2 has in another form.
+//! The calls and types of openraft 0.10.0-alpha.34 that 0.10.2 has in another form: the start,
+//! changes of members, and the reply to an AppendEntries.
+//!
+//! The adapter through which the checker raft-ref drives openraft is built from the folder of 0.10,
+//! with this file in place of its namesake there. `SharedHost` is a server's simulated storage and
+//! network, and `Appended` is the adapter's own form of that reply.
 
 use super::{runtime::CLOCK_STEP, AppendRequest, LogId, Raft, RaftState, Types, VoteRequest};
 pub use crate::clients::change_membership as change;

@@ -1,4 +1,5 @@
-//! A pipelined `stream_append` for openraft 0.10, on the adapter's network.
+//! A pipelined `stream_append` for openraft 0.10, on the simulated network of the checker raft-ref.
+//! It lets runs test a leader with several AppendEntries in flight to one peer (`Client`).
 //!
 //! A stream is ordered, but this network is not. A request that overtakes its predecessor may be
 //! refused for that reason alone, so its refusal counts as a broken connection.

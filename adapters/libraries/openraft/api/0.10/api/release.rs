@@ -1,4 +1,10 @@
-//! The parts of openraft 0.10.2 that its pre-releases have in another form.
+//! The calls and types of openraft 0.10.2 that its pre-releases have in another form: the start,
+//! changes of members, and the reply to an AppendEntries.
+//!
+//! This is part of the adapter through which the checker raft-ref drives openraft, and compares
+//! each step with the rules of Raft. For a pre-release, the build replaces this file. `SharedHost`
+//! is a server's simulated storage and network, and `Appended` is the adapter's own form of that
+//! reply.
 
 use super::{runtime::CLOCK_STEP, AppendRequest, LogId, Raft, RaftState, Types, VoteRequest};
 use crate::messages::Appended;

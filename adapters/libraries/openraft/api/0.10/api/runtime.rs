@@ -1,4 +1,8 @@
-//! The `AsyncRuntime` of openraft 0.10, on the adapter's executor, with its channels.
+//! Implements the `AsyncRuntime` of openraft 0.10 without tokio's scheduler and clock.
+//!
+//! The checker raft-ref drives a server one event at a time, and its runs must repeat exactly. So
+//! tasks and timers go to the adapter's deterministic executor, `crate::runtime`. This file adds
+//! what only 0.10 demands of a runtime, which is mostly wrappers of channels and of a mutex.
 
 use crate::runtime::{self, Instant, Sleep, Timeout};
 use futures::channel::oneshot::{self, Canceled, Receiver};

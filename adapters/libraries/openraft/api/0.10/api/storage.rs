@@ -1,4 +1,8 @@
-//! The storage traits of openraft 0.10, on the adapter's log store and state machine.
+//! Implements the storage traits of openraft 0.10 for servers that the checker raft-ref tests.
+//!
+//! Each method only converts types, and calls `SharedHost`, the handle to a server's simulated disk
+//! and state machine. An `outcome` says whether raft-ref lets the call fail, and how many entries
+//! it handles first. `shared_items!` expands to the methods that all versions of openraft share.
 
 use super::{Entry, LogId, Snapshot, SnapshotMeta, StoredMembership, Types, Vote};
 use crate::host::SharedHost;

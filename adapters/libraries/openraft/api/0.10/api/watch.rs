@@ -1,5 +1,8 @@
-//! A watch channel that wakes its receivers in the order of their creation. In tokio's, the order is
-//! random, or depends on how often they were polled.
+//! The watch channel that openraft 0.10 gets when the checker raft-ref tests it. It holds one
+//! value, and wakes its receivers when that changes.
+//!
+//! Runs must repeat exactly, so it wakes them in the order of their creation. In tokio's channel,
+//! the order is random, or depends on how often they were polled.
 
 use super::runtime::SteppedRuntime;
 use openraft::async_runtime::watch::{RecvError, SendError, Watch, WatchReceiver, WatchSender};

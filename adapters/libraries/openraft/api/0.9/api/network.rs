@@ -1,4 +1,9 @@
-//! Both ends of the RPCs of openraft 0.9, on the adapter's network.
+//! Both ends of the RPCs of openraft 0.9, for servers that the checker raft-ref tests.
+//!
+//! `Client` is the simulated connection to one peer. It turns each call into a `Request`, which
+//! raft-ref may delay, lose or repeat. `respond` passes a request that arrives to the receiver's
+//! `Raft`. `Request` and `Response` are the adapter's own types, the same for all versions of
+//! openraft.
 
 use super::{AppendRequest, Raft, Snapshot, Types, VoteRequest, VoteResponse};
 use crate::messages::{last_of, Appended, Chunk, Request, Response};

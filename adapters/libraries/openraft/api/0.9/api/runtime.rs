@@ -1,7 +1,9 @@
-//! The `AsyncRuntime` of openraft 0.9, on the adapter's executor.
+//! Implements the `AsyncRuntime` of openraft 0.9 without tokio's scheduler and clock. The checker
+//! raft-ref drives a server one event at a time, and its runs must repeat exactly. So tasks and
+//! timers go to the adapter's deterministic executor, `crate::runtime`.
 //!
-//! openraft also uses tokio's channels and `select!`, which need no tokio runtime. A `select!` chooses
-//! at random between a timer and a channel, but timers fire only while all tasks wait.
+//! openraft also uses tokio's channels and `select!`, which need no tokio runtime. A `select!`
+//! chooses at random between a timer and a channel, but timers fire only while all tasks wait.
 
 use crate::runtime::{self, Instant, Sleep, Timeout};
 use futures::channel::oneshot::{self, Canceled, Receiver};
