@@ -1,7 +1,7 @@
 // This file keeps a busy loop of hashicorp/raft from stopping the virtual clock of the simulated
 // cluster (main.go), which advances only while all goroutines sleep.
 //
-// raft-ref's general solution, the package kits/goroutines/scheduler, would slow such a loop at
+// raft-ref's general solution, the package kits/world/scheduler, would slow such a loop at
 // other moments. That would change the runs of the seeds that are stored with findings.
 
 package main
