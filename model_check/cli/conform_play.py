@@ -20,8 +20,8 @@ from model_check.conform.single_search import play
 from model_check.stepped.play.selection import (
     DEFAULT_KINDS,
     SCHEDULE_KINDS,
+    GeneratedKind,
     RunSelection,
-    ScheduleKind,
 )
 from model_check.stepped.vectors.reading import NoSuite, read_traces
 
@@ -30,7 +30,7 @@ from model_check.stepped.vectors.reading import NoSuite, read_traces
 class PlayOptions(CounterexampleOptions):
     """The options of ``raft-ref conform play``."""
 
-    schedules: tuple[ScheduleKind, ...] = option_field(
+    schedules: tuple[GeneratedKind, ...] = option_field(
         "--schedules",
         type=click.Choice(SCHEDULE_KINDS),
         multiple=True,

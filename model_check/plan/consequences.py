@@ -436,7 +436,8 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
         finding = self._subject.shortened_finding(
             run, self._deadline, self._subject.confirmed, is_hasty=self._is_brief
         )
-        if self._subject.accepts(finding := self._subject.with_signatures(finding)):
+        finding = self._subject.with_signatures(finding)
+        if self._subject.accepts(finding):
             return False
         if self._subject.is_accepted_consequence(finding, self._deadline):
             return False

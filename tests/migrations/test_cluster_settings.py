@@ -55,7 +55,7 @@ def test_no_secret_is_a_warning_on_loopback(read, host):
     text = NAMED + SHORTEST.replace("127.0.0.1", host)
     (warning,) = read(text).warnings
     assert 'add the line secret = "secret"' in warning
-    assert read(text, secret="file").warnings == ()  # noqa: S106 - a path
+    assert read(f'secret = "file"\n{text}').warnings == ()
 
 
 @pytest.mark.parametrize("host", ["192.0.2.1", "0.0.0.0", "[::]"])  # noqa: S104 - only parsed

@@ -42,7 +42,7 @@ def test_only_damage_to_data_counts_before_the_bug_has_shown(
 
 @pytest.mark.parametrize("case", ["own", "shared", "known", "known harm", "allowed"])
 def test_only_a_new_finding_of_the_searched_cause_alone_counts(case):
-    added, causes = [], [Fake(names="a"), Fake(names="b" if case == "shared" else "a")]
+    added, causes = [], [Fake(blamed_on="a"), Fake(blamed_on="b" if case == "shared" else "a")]
     subject = Fake(
         confirmed=None,
         shortened_finding=lambda *_, is_hasty: "finding",

@@ -404,7 +404,7 @@ def test_simulations_replace_no_search_that_is_first_to_find_a_known_bug() -> No
 
 
 def test_the_table_of_searches_has_both_plans_for_adapters() -> None:
-    names = [*searches_table("adapter", "quick").columns[0].cells]
+    names = [row[0] for row in searches_table("adapter", "quick").rows]
     plans = (plan_of("adapter", "quick", ALL_FEATURES, simulates=it) for it in (False, True))
     assert sorted(names) == sorted({search.name for plan in plans for search in plan})
 

@@ -23,16 +23,7 @@ from model_check.proof.core.scripts import script_text
 from model_check.proof.core.shapes import ArbitraryValues
 from model_check.proof.core.side_cases import initial_cases
 from model_check.proof.core.subject import ProofSubject
-from raft_ref import (
-    ClientRequest,
-    Config,
-    NodeState,
-    PersistentState,
-    Restart,
-    events,
-    figure_2,
-    node,
-)
+from raft_ref import ClientRequest, Config, NodeState, Restart, events, figure_2, node
 from raft_ref.extensions import contact
 from raft_ref.features import NEEDS
 from raft_ref.schema import EXTENSION
@@ -88,30 +79,14 @@ def test_a_crash_is_one_case_of_the_proof(monkeypatch):
     assert [each.name for each in proof_of(VOTE, monkeypatch).cases].count("a crash") == 1
 
 
-@pytest.mark.expensive
-@pytest.mark.parametrize(("none", "rule"), [(None, None), (0, "VOTE-TRUTHFUL")])
-def test_a_wrapper_of_a_constructor_is_interpreted(none, rule, monkeypatch):
-    init = PersistentState.__init__
-
-    @wraps(init)
-    def wrapper(self, current_term=0, voted_for=None, log=raft_ref.Log()):  # noqa: B008
-        init(self, current_term, None if voted_for == none else voted_for, log)
-
-    wrapper.earlier_signatures = list
-    monkeypatch.setattr(PersistentState, "__init__", wrapper)
-    (initial,) = initial_cases(frozenset())
-    assert bool(prove_case(initial, CORE).open_goals) == bool(rule)
-    assert bool(prove_case(case_named(VOTE), CORE).open_goals) == bool(rule)
-
-
-def test_the_constructor_of_an_event_must_store_its_arguments(monkeypatch):
+def test_a_wrapped_constructor_is_refused(monkeypatch):
     init = ClientRequest.__init__
     monkeypatch.setattr(
         ClientRequest, "__init__", wraps(init)(lambda self, command: init(self, ""))
     )
     (initial,) = initial_cases(frozenset())
     (found,) = prove_case(initial, CORE).open_goals
-    assert found.name == "ClientRequest stores its arguments"
+    assert found.name.startswith("an instance of ClientRequest, which is no plain frozen")
 
 
 @pytest.mark.parametrize(

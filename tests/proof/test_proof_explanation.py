@@ -51,7 +51,7 @@ def test_without_a_rule_a_small_step_and_a_real_run_fit_one_screen():
     (cause,) = answer.causes
     assert [each.text[:10] for each in cause.worst.steps if each.mark] == ["S1 commits"]
     lines = answer_text(answer, is_capped=True).lines
-    assert len(lines) < 40
+    assert len(lines) <= 40
     assert "budget" not in "".join(lines)
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import sys
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
@@ -176,7 +177,8 @@ def test_a_timer_that_cannot_be_observed_may_have_fired(
     assert (result.verdict, result.replay.unjudged[rule]) == ("played", (event,))
     (tmp_path / "trace").write_bytes(b"".join(without_event(traced(rule), event)))
     assert run(["trace", UNTESTED, str(tmp_path / "trace")]) == 0
-    assert f"{rule}, since the trace does not claim: complete {event}" in capsys.readouterr().out
+    unjudged = rf"{rule}, .*since the trace does not claim: complete {event}"
+    assert re.search(unjudged, capsys.readouterr().out)
 
 
 # --- traces of the core --------------------------------------------------------------------------

@@ -28,9 +28,9 @@ from raft_ref.features import FEATURES
 
 SelectedRun: TypeAlias = Sequence[RaftAction] | SeededRun
 """A run of the core, or one whose moves are chosen as it goes."""
-_GeneratedKind: TypeAlias = Literal["mutants", "cover", RandomKind]
-ScheduleKind: TypeAlias = Literal[_GeneratedKind, "vectors"]
-SCHEDULE_KINDS: tuple[ScheduleKind, ...] = get_args(_GeneratedKind)
+GeneratedKind: TypeAlias = Literal["mutants", "cover", RandomKind]
+ScheduleKind: TypeAlias = Literal[GeneratedKind, "vectors"]
+SCHEDULE_KINDS: tuple[GeneratedKind, ...] = get_args(GeneratedKind)
 """The kinds that need no input from the user."""
 _FOR_FEATURES = {
     kind: names
