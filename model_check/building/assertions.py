@@ -1,4 +1,9 @@
-"""Recognizes functions such as ``assert`` and ``must``, which only fail for their callers."""
+"""Recognizes the assertion helpers in the source of a Raft under test, such as ``must``.
+
+When that Raft crashes, the checker names the innermost function on its stack as the place of the
+bug. A helper that only fails for its caller would be the wrong answer, so `probed` looks past it. A
+function counts as one by its name, or if its body does nothing but fail.
+"""
 
 from __future__ import annotations
 

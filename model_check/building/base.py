@@ -1,4 +1,8 @@
-"""The *base* of ``--against``: the target as it was before the user's change.
+"""Prepares the *base* of ``conform --against``: the Raft under test as it was before a change.
+
+The check runs both versions, to tell new bugs from old ones. Each runs behind an *adapter*, the
+program through which the checker drives its servers. A *loader* is the code for one kind of target:
+a shipped library, a user's project, or a command.
 
 A loader first finds a `ChosenBase`, so that a wrong name fails before any build, and then builds it
 into a `BuiltBase`. `BuiltBase.compared_in` starts both adapters once, warns of what the base's

@@ -1,5 +1,8 @@
 """Builds the adapter for a Raft library, unless the cache has a build of the same sources.
 
+An *adapter* is a small program that links the library, and lets the checker feed its servers one
+event at a time. *Probes* are inserted calls that record which blocks of code run.
+
 The adapter is compiled against a release of the library, or against the user's checkout. If the
 library's API differs between versions, the adapter has a variant for each API, and the first that
 compiles is used: that of the declared version, or else the newest.

@@ -1,5 +1,8 @@
 """Says why the adapter for a Raft library does not build: broken sources, or another API.
 
+An *adapter* is raft-ref's program that links the library, so that the checker can drive its
+servers.
+
 The adapter has a variant for each API of the library, so a build that fails has one error per
 variant. One error is reported: preferably one in the adapter's code, which means that the library
 compiles but has another API; else one in the library's code. ``choice.source`` is the user's

@@ -1,4 +1,6 @@
-"""The on-disk cache of compiled adapters.
+"""The on-disk cache of compiled *adapters*, the programs through which the checker drives a Raft.
+
+Compiling a library takes far longer than a quick check, so a build is kept for later commands.
 
 Several raft-ref processes can share the cache. Each copy of a project has a directory, which one
 process at a time reserves. Each library has one directory ``work``, in which one process at a time

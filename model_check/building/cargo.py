@@ -1,5 +1,8 @@
 """Builds the adapter for a Raft library in Rust, with Cargo.
 
+An *adapter* is a small program that links the library, and lets the checker feed its servers one
+event at a time. `build` calls this subclass of `toolchain.Toolchain`.
+
 The adapter's ``Cargo.toml`` is rewritten to depend on the chosen release, or on a copy of the
 user's checkout. A checkout becomes a path dependency: Cargo would ignore a ``[patch]`` whose
 version differs, and build the release instead.

@@ -1,7 +1,9 @@
 """The Raft libraries that ``--library`` can name, and the user's choice of a release or checkout.
 
-Each library has a folder in `model_check.adapters.libraries`, with a manifest and the sources of
-its adapter. A library that owns its threads has a harness instead, which runs a cluster by itself.
+Each library has a folder in `model_check.adapters.libraries`. Its *manifest*, ``library.toml``,
+says how to fetch and build it. The folder also has the sources of its *adapter*, the program that
+lets the checker feed the library's servers one event at a time. A library that owns its threads has
+a *harness* instead, which runs a cluster by itself.
 """
 
 from __future__ import annotations

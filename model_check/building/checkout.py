@@ -1,4 +1,4 @@
-"""Reads a user's files into memory, and writes them into a build directory.
+"""Copies the sources of a user's Raft: reads them into memory, and writes them out for a build.
 
 Builds use that copy. So no tool can write to the user's checkout, and an edit during a build cannot
 be cached under the digest of the earlier contents. A library is built from its `Files`, without

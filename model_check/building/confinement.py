@@ -1,4 +1,7 @@
-"""Lets the build of a copy change only that copy, and the caches of toolchains.
+"""Sandboxes a user's build command, when raft-ref runs it in a copy of the user's Raft project.
+
+A copy has an older revision, or instrumented sources. If its build installed anything, it would
+replace the user's real programs. So it may change only that copy, and the caches of toolchains.
 
 Linux's Landlock enforces that where the kernel has it. On every system, environment variables make
 the usual tools install into the copy, so that a build with an install step still works.

@@ -1,4 +1,8 @@
-"""The errors of everything that loads, builds or measures a target."""
+"""The errors in loading, building or measuring a *target*, the Raft that a user wants checked.
+
+None of them is a verdict on that Raft. The command line shows the message, and chooses its exit
+code by the class.
+"""
 
 from __future__ import annotations
 

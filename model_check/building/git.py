@@ -1,4 +1,8 @@
-"""Runs Git commands that only read: no hook or filter runs, and nothing is written or fetched."""
+"""Runs Git on the repository of a user's Raft, to list its files and to read earlier revisions.
+
+Checking a Raft must not change its repository, nor run code that the repository configures. So the
+commands only read: no hook or filter runs, and nothing is written or fetched.
+"""
 
 from __future__ import annotations
 

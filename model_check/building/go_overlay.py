@@ -1,5 +1,9 @@
 """Patches Go's standard library, so that a program runs in virtual time and a seed repeats its run.
 
+The checker uses that to test a Go Raft with its own goroutines and timers: it must control the
+scheduling, and repeat a failing run. The *kit for goroutines* is raft-ref's Go module for such
+Rafts.
+
 The patches are data: the TOML files in the folder ``overlay`` of the kit for goroutines. The files
 below its folder ``_std`` are added to the packages that they name. An overlay (``go build
 -overlay``) makes Go compile patched copies, so the installed Go stays as it is.

@@ -1,4 +1,9 @@
-"""Reads the build information of a Go program: the modules that it links."""
+"""Reads from a compiled Go program which modules it links, and in which versions.
+
+A user's program may take its Raft from a dependency. By this list, `known_bugs` recognizes that
+release's known bugs, and `projects.go_dependency` finds its sources. Go embeds the list in the
+binary as lines of text, which a pattern finds without the go command.
+"""
 
 from __future__ import annotations
 

@@ -1,5 +1,8 @@
 """Builds Go programs that hold a whole cluster in one process, in virtual time.
 
+Virtual time makes a test of a Raft with real timers fast and repeatable. A *harness* is raft-ref's
+program that runs such a library's cluster under faults.
+
 These are a library's harness, and a student's Raft under ``raft-ref lab``. They run on the runtime
 of the kit for goroutines; see `go_overlay`. Its clock jumps ahead whenever all goroutines are
 blocked. Unlike the clock of ``testing/synctest``, it also advances while a goroutine waits for a

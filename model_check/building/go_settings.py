@@ -1,4 +1,9 @@
-"""Reads Go's settings as the go command does, for the cases in which it is not there to ask."""
+"""Reads the user's settings of Go, such as ``GOPROXY``, without running the go command.
+
+raft-ref needs them where there may be no Go to ask: to download Go itself through the user's proxy,
+and to let a sandboxed build write to Go's caches. As in Go, an environment variable takes
+precedence over the file that ``go env -w`` writes.
+"""
 
 from __future__ import annotations
 

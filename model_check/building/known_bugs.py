@@ -1,4 +1,7 @@
-"""The known bugs of a target's releases, and the matching that gives a finding a bug's name.
+"""Recognizes a known bug of a Raft library in a check's finding, so that the user gets its name.
+
+A *finding* is a violation with the run that shows it. A *target* is the Raft under test: a shipped
+library, or a user's project.
 
 `known_bugs_of` reads one ``[[bug]]`` table for each `KnownBug` from the library's
 ``findings/known.toml``, or from the file that a project names. Beside it, ``NAME.txt`` is the bug's

@@ -1,4 +1,8 @@
-"""The value of the field ``library`` in JSON reports."""
+"""Names the checked Raft library in JSON reports, as their field ``library``.
+
+That is a release, such as ``{"name": ..., "version": ...}``, or a user's checkout, with ``source``
+in place of the version. Several commands' reports share this type.
+"""
 
 from __future__ import annotations
 

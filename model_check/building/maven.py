@@ -1,5 +1,8 @@
 """Builds the adapter for a Raft library in Java. Maven fetches the jars, and javac compiles.
 
+An *adapter* is a small program that links the library, and lets the checker feed its servers one
+event at a time. `build` calls this subclass of `toolchain.Toolchain`.
+
 The library's sources are compiled in place of its jar. So a checkout may use Maven or Gradle, and
 nothing is installed into the user's local repository.
 """

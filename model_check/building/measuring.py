@@ -1,5 +1,10 @@
-"""Measures which of a target's code a check runs: for ``--coverage``, all of its protocol code, and
-for ``--against``, the changed lines."""
+"""Records which code of the Raft under test, the *target*, runs during ``raft-ref conform``.
+
+A pass says nothing about code that never ran. For ``--coverage``, `CoverageRecorder` measures all
+*protocol code*: the Raft itself, without test helpers and transports. For ``--against``,
+`ChangeRecorder` finds the changed lines that no run has reached. Create each before the check, and
+read it afterwards.
+"""
 
 from __future__ import annotations
 

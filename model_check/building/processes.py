@@ -1,4 +1,9 @@
-"""Runs a build tool, such as go or cargo, and collects its output."""
+"""Runs a tool that builds a Raft under test, such as go or cargo, and collects its output.
+
+A build starts processes of its own, which must not outlive an interrupted check. So `run_tool`
+gives the tool its own process group, and kills that group. It can also limit the paths to which the
+tool may write.
+"""
 
 from __future__ import annotations
 

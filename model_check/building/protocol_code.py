@@ -1,7 +1,8 @@
-"""The *protocol code* of a target: the part of its source that is ranked and counted.
+"""Decides which source of a Raft under test is its *protocol code*: the Raft algorithm itself.
 
-A manifest or a project file declares what to leave out. Tests, generated code and raft-ref's own
-files are also known by their names and texts.
+Only that code counts for coverage, and is ranked when the checker looks for the place of a bug. A
+library's manifest or a user's project file declares what to leave out. Tests, generated code and
+raft-ref's own files are also known by their names and texts.
 """
 
 from __future__ import annotations

@@ -1,4 +1,9 @@
-"""Gets the sources of a Raft library's release from its registry, with the language's own tool."""
+"""Downloads the sources of a Raft library's release, with the package tool of its language.
+
+The benchmark of real bugs (`model_check.bench.real_bugs`) needs them as a checkout. The tool runs
+in a temporary copy of the library's *adapter*, raft-ref's program that depends on the library, so
+the user's registry settings apply.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Keeps the builds and the temporary directories of one command, and shows their progress."""
+"""The builds and temporary directories that belong to one run of a raft-ref command.
+
+A check may ask for the same build of the Raft under test several times.
+`BuildSession.once` makes it only the first time, and shows its progress. Closing the
+session removes the temporary directories.
+"""
 
 from __future__ import annotations
 

@@ -1,5 +1,8 @@
 """Finds the functions and the lines of code in Go, Rust, Java and Python sources.
 
+The checker needs them to name the function behind a bug in a Raft under test, and to tell which
+functions a user has changed.
+
 Python is parsed by `ast`, and the others by tree-sitter; see `syntax_trees`.
 """
 

@@ -1,4 +1,4 @@
-"""Finds the frames of the protocol code in the stack that a program prints at a crash.
+"""Reads the stack that a Raft under test prints at a crash, to name the lines of its source.
 
 There is an entry point for each kind of build: `library_stack`, `project_stack`, and
 `stack_without_sources` for a jar. Each splits the output into stacks (goroutines, exceptions or

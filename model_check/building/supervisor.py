@@ -1,7 +1,9 @@
-"""Builds the world and the supervisor, which run a Raft that is a Linux program.
+"""Builds the two helper programs with which raft-ref checks a Raft that is any Linux program.
 
-Both are Go programs of the kit for goroutines, and are built once for all projects. The user needs
-no Go for that: unless a fitting release is installed, `go_download` gets one.
+The *world* simulates the cluster's network and faults, and the *supervisor* runs a server's process
+for it. Both are Go programs of the *kit for goroutines*, raft-ref's Go module for Rafts with their
+own threads, and are built once for all projects. The user needs no Go for that: unless a fitting
+release is installed, `go_download` gets one.
 """
 
 from __future__ import annotations

@@ -1,5 +1,8 @@
 """Parses Go, Rust and Java with tree-sitter, and searches the trees.
 
+raft-ref uses that to find the functions in a Raft under test, and to instrument a copy of its
+source.
+
 A node's ``start_byte`` and ``end_byte`` are indexes into the parsed text, so ``text_of`` and edits
 need no conversion. Parsing never fails. Code that the grammar does not know, such as Go 1.26's
 ``new(1)``, gives a node of the type ``ERROR``, and the code around it is parsed as usual.

@@ -1,5 +1,8 @@
 """Copies a built adapter to the other machines of a Ray cluster.
 
+An *adapter* is the program through which the checker drives a Raft library. A search that is spread
+over several machines needs it on each.
+
 `installer_of` packs the compiled files on the machine that built them. A worker unpacks them into
 its own build cache when it first starts the adapter. So workers need no compiler, registry or
 checkout, and all of them check the same program.

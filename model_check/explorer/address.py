@@ -1,4 +1,8 @@
-"""The address of a page in the explorer: a cluster, a run, a position, and how to show them.
+"""The URL of a page in the *explorer*, in which a reader steps through a Raft run in a browser.
+
+This *address* holds all that the page shows: a cluster, a run, a position in that run, and the
+view. So the server keeps no state, and a link shares a run. The *core* is raft-ref's own Raft, and
+a *mutant* is the core with a planted bug.
 
 An example is ``servers=5&window=2&run=timeout-1.deliver-1.deliver-5&at=2``. The bounds have the
 names of the options of ``raft-ref check``.

@@ -1,4 +1,8 @@
-"""The answer to each request, whether a local server or the reader's browser runs this program.
+"""Answers each request of the *explorer*, in which a reader steps through a Raft run in a browser.
+
+The same code runs behind a local web server, and inside the reader's browser. An *address* is a
+URL's query, with the cluster, the run and the position in it. A *move* is one action of the run,
+such as ``timeout-1``.
 
 A request is an address, and any of these, in this order:
 

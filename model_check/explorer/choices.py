@@ -1,4 +1,7 @@
-"""Lists what can happen next at a server, as `Choice`s that a page shows as buttons.
+"""Lists what can happen next at a Raft server, as buttons for a reader who steps through a run.
+
+Each `Choice` on the explorer's page is an event with its effects, or with the reason why it cannot
+happen.
 
 `events_at` gives the timers, client requests and other local events. `messages_for` gives the
 messages to the server, and `arrival_of` the choice for one of them. Each event is tried on the

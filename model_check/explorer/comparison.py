@@ -1,4 +1,7 @@
-"""Replays a run on the reference core, to compare it with a mutant or a server that breaks a rule.
+"""Shows what a correct Raft would have done, beside a faulty one that a reader steps through.
+
+The explorer's page may run a *mutant*, a Raft with a planted bug, or servers that break a rule.
+`core_beside` replays the same actions on the *reference core*, raft-ref's own Raft.
 
 Once the two differ, they send different messages: where the mutant grants a vote, the core refuses
 it. So each delivery takes the message that the core has sent instead. An action is skipped if there

@@ -1,7 +1,8 @@
-"""Says why a mutant or a rule of the menus opens without a run.
+"""Explains to a reader why a page of the explorer, which steps through Raft runs, opens empty.
 
-A run is stored only where one violates a safety property. Most other changes of the core are
-harmless, or cost only liveness, which no finite run can show.
+Its menus offer *mutants*, which are changed forms of raft-ref's own Raft, and rules to leave out.
+Each usually opens with a stored run to a violation of safety. But some changes are harmless, or
+cost only liveness, which no finite run can show. Those get a text instead.
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""A run up to a position, as text to copy: a test, a diagram, a schedule or a command.
+"""Exports the Raft run that a reader has stepped through in the explorer, as text to copy.
+
+The forms are a test, a diagram, a command, and a *schedule*: a file of actions that raft-ref can
+replay. Each ends at the *position*, the moment of the run that the page shows.
 
 A *scripted test* is a schedule that asserts the states at the position. After a violation it
 asserts none, and so fails only until the bug is fixed.

@@ -1,4 +1,8 @@
-"""Enables the allowed deviations (*fallbacks*, `spec.monitor.fallbacks`) that a run needs.
+"""Keeps the explorer, which steps through Raft runs, from flagging a safe deviation from the rules.
+
+Some implementations depart from the paper in known ways. A *fallback* (`spec.monitor.fallbacks`)
+allows one of them, once a run needs it. The *subject* is the Raft that is shown, and its *profile*
+is the set of deviations allowed so far.
 
 `as_needed_for` takes the run under the subject's profile. For each violation, it tries the run
 again with fallbacks added, and keeps those under which the violation is gone. It repeats this until

@@ -1,4 +1,7 @@
-"""The messages to a server, as a page shows them: those without an effect are folded.
+"""Chooses the messages that the explorer offers a reader to deliver to a Raft server.
+
+A run soon has many messages in flight, and most would change nothing. Those are *folded*: hidden
+until the reader asks for all.
 
 A message has no effect if its receiver would stay as it is, and a reply would at most tell a
 follower of a newer term. So a rejection that deposes a leader, or repairs a log, is an effect.

@@ -1,4 +1,9 @@
-"""Membership changes in the explorer: those that it offers, and why a leader refuses one."""
+"""Membership changes (§6) in the explorer, in which a reader steps through a Raft run in a browser.
+
+There are too many possible configurations for a button each, so `offered_changes` keeps the small
+changes. `reason_of_members` gives the sentence that the page shows when a server refuses a change,
+or holds back because of its configuration, with the rule that demands it.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,6 @@
-"""Encodes the actions of a run as short *moves*, for the address (URL) of a page.
+"""Encodes the actions of a Raft run as short *moves*, so that a whole run fits into a URL.
+
+The explorer, in which a reader steps through a run in a browser, keeps its state in that *address*.
 
 A move is an event at a server, such as ``timeout-1``, ``request-1-v1`` or ``transfer-1-2``, or the
 fate of a message, such as ``deliver-3``. Messages are numbered in the order in which they are first

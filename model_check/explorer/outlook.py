@@ -1,4 +1,7 @@
-"""The servers that could win an election now, and the entries that a run can no longer lose.
+"""Predicts which Raft servers could win an election now, and which entries can no longer be lost.
+
+The explorer shows that beside a *position*, the cluster at one moment of the run that a reader
+steps through. The *core* is raft-ref's own Raft.
 
 Both answers follow from the core's voting rule, so other servers get none. They ignore the bounds
 of the address: terms and logs may grow, and any timer may run out.

@@ -1,4 +1,7 @@
-"""Computes everything that the templates show for the page at an address.
+"""Computes the contents of a page of the explorer, in which a reader steps through a Raft run.
+
+The page's *address*, its URL, has the cluster and the *moves*, the actions of the run. A *trace* is
+a real cluster's log of its steps, which can only be viewed.
 
 `RunPage` takes the moves of the address, which gives a *position* (the cluster's state) after each.
 A trace brings its positions with it, and offers no moves. The page shows one position, ``here``,

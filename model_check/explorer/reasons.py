@@ -1,4 +1,7 @@
-"""Why a server refuses or ignores a message, or does less than one might expect.
+"""Tells a learner why a Raft server refuses or ignores a message, or does less than expected.
+
+The explorer, in which a reader steps through a run, shows these sentences beside its buttons. A
+*mutant* is a Raft with a planted bug.
 
 Each reason names the rule of Raft behind it. It is read off the server's state, so it is true of a
 mutant, too; if a mutant refuses for a reason of its own, there is none here.

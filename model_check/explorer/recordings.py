@@ -1,4 +1,7 @@
-"""Reads a finding in another implementation, so that it can be shown without that implementation.
+"""Loads the saved run of a bug in another Raft, so that the explorer can show it without that Raft.
+
+The explorer steps through runs in a browser, where a library in Go or Rust cannot run. A *schedule*
+is the list of a run's actions, and a *trace* is a real cluster's log of its steps.
 
 A recording is a schedule, and the server's state and outputs after each step, as JSON.
 `read_recording` turns that into servers that look their steps up in a table, by server, state and

@@ -1,4 +1,6 @@
-"""Takes the moves of a run one by one, and checks each against all properties and rules.
+"""Executes the Raft run that a reader steps through in the explorer, and checks each step.
+
+The run comes from the page's URL, as a list of *moves*, such as ``timeout-1`` or ``deliver-3``.
 
 A *position* is the cluster after some moves. `take` gives all positions of a run by calling `after`
 for each move. That turns the move into an action of the model, lets the system take it and check

@@ -1,5 +1,9 @@
 """Converts a schedule or a report into a run that the explorer can step through.
 
+The explorer shows a Raft run in a browser. A *schedule* is a saved run, and a report has the
+counterexample of a check. The run is taken again on the *core*, raft-ref's own Raft, or on an
+*adapter*, the program that drives another one.
+
 A JSON schedule lists exact actions. A text schedule only describes its messages, so `on_adapter`
 plays it once, without checks, and keeps the actions that were taken. `on_core` does the
 same through the core's own adapter, and converts the messages back into the core's.

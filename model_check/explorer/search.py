@@ -1,4 +1,7 @@
-"""Searches from a position of a run for the nearest step that reaches a given goal.
+"""Finds the shortest way to a goal for a reader who steps through a Raft run in the explorer.
+
+The search begins at the *position*, the moment of the run that the page shows. The *core* is
+raft-ref's own Raft.
 
 A goal is a violation of a property, or a milestone, such as the election of a leader. `nearest`
 runs the model checker with the position as its initial state, in bounds just beyond it, for at most

@@ -1,4 +1,6 @@
-"""A local web server for the explorer's pages.
+"""The local web server of the explorer, in which a reader steps through a Raft run in a browser.
+
+It only passes each request's query to `answers.ExplorerPages`, which makes the page.
 
 It listens on the loopback interface alone, and every path begins with a secret, so that no other
 web page that the reader has open can ask it for anything.

@@ -1,5 +1,8 @@
 """Builds the *subject* of the explorer: the code that its servers run, and the checks on them.
 
+The explorer steps through a Raft run in a browser. The *reference core* is raft-ref's own Raft, and
+a *mutant* is that with a planted bug. An *adapter* is the program that drives another Raft.
+
 `core_subject` gives the reference core or a mutant. `subject_without` gives *most general* servers,
 which may take any step that the rules allow, with one rule left out. `implementation_subject` gives
 another Raft, live behind an adapter (`adapter_subject`) or played from a recording. Each returns an

@@ -1,4 +1,7 @@
-"""Converts a trace into a run that the explorer can step through.
+"""Lets a user step through a *trace*, a real Raft cluster's log of its steps, in the explorer.
+
+`traced_run` turns the trace into *positions*, the cluster's state after each step, which the
+explorer's pages show in a browser.
 
 Each field of a server is as the trace last showed it. The verdict is that of ``raft-ref trace``,
 which knows what a trace may leave out; nothing is judged from the states that are shown.

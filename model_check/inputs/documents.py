@@ -1,4 +1,6 @@
-"""Reads a schedule, a report or a file of test vectors whole. It may be compressed.
+"""Reads a user's file whole, such as a saved run, a report or test vectors. It may be compressed.
+
+Logs can be far larger, and are read line by line instead (`sources`).
 
 All functions raise `InputError` if the file has another format or exceeds a limit, and `OSError` if
 it cannot be read.

@@ -1,4 +1,7 @@
-"""Finds the files that arguments stand for, and puts rotated logs in the order of their writing.
+"""Expands the paths that a user gives as logs into files, and orders the parts of rotated logs.
+
+The checks of a Raft's logs need each server's lines in the order in which they were written,
+however its logger has split them.
 
 These names are recognised, oldest first:
 

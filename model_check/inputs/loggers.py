@@ -1,4 +1,9 @@
-"""The fields and colours that loggers add to a line."""
+"""Recognizes what logging libraries add to a line: times, levels, callers and colours.
+
+Users write the JSON that raft-ref checks, such as a Raft server's steps, with their own logger. The
+readers of those formats use this module to ignore the additions, and to compare field names however
+they are spelt.
+"""
 
 from __future__ import annotations
 

@@ -1,5 +1,9 @@
 """Finds the JSON objects of a format, its *records*, in the lines of a log.
 
+The logs that users give raft-ref to check, such as a Raft's steps or messages, are mixed with their
+application's other output. Each format's reader passes a `RecordFormat`, which says how to know its
+records.
+
 A record must be whole within one line. `records` passes each line, from its first brace on, to the
 format's strict decoder. Only if that fails is the line searched: a record may stand among other
 text or objects, or in a field of a logger's object, or in a quoted string.

@@ -1,4 +1,4 @@
-"""Opens a file, and gives its lines, without holding the whole file in memory.
+"""Reads a user's log line by line, without holding the whole file in memory.
 
 The file must be UTF-8. It may be compressed with gzip, bzip2, xz or zstd, which is recognised by
 its contents, so standard input may be compressed, too. Lines stay bytes, for the JSON decoder.

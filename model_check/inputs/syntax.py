@@ -1,4 +1,9 @@
-"""Parses JSON within a text, and says in plain words why a text is not valid JSON."""
+"""Parses JSON within a text, and says in plain words why a text is not valid JSON.
+
+The readers of users' logs and reports come here when their fast decoder has failed. The value may
+then stand among other text. If it is really damaged, the user needs the place and the likely cause,
+which `NotJson` has.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Finds the Raft in a student's checkout, the packages that it imports, and what its tests demand.
+"""Finds the Raft in a student's checkout of MIT's 6.5840 lab, for ``raft-ref lab`` to build.
+
+It also finds the packages that the Raft imports, and what the *harness*, the course's own test
+code, demands of it.
 
 The harness differs from year to year. Both it and the student's solution are recognised by patterns
 in their Go source.

@@ -1,5 +1,8 @@
 """Instruments the copy of a student's Go source, so that its runs can be recorded and disturbed.
 
+``raft-ref lab`` checks a solution of the Raft lab of MIT's 6.5840. The *hook* is its Go package
+that records the messages and injects faults.
+
 The edits make the copy call the hook, in ``hook/``. The lab's interface is wrapped by renaming a
 declaration, whatever its body is: ``Call`` becomes ``raftrefCall``, and a new ``Call`` goes through
 the hook. The other calls of the hook only observe or delay a goroutine. No edit moves a line, so

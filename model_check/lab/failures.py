@@ -1,5 +1,8 @@
 """Explains why a run of a student's Raft failed: a panic, a deadlock, a test, or a wrong apply.
 
+``raft-ref lab`` runs a solution of MIT's 6.5840 lab with a *hook*, a Go package that injects faults
+and writes *notes* about the problems that it sees.
+
 This module turns the hook's notes and Go's tracebacks into a failure that names the student's own
 lines. The hook also plays the *service*, the state machine that reads the apply channel. Records
 are those of `model_check.wire.format`.

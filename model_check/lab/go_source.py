@@ -1,4 +1,4 @@
-"""Searches and edits a Go source file.
+"""Searches and edits a Go file of a student's Raft, which ``raft-ref lab`` instruments in a copy.
 
 Imports and loops come from its syntax `GoFile.tree`. Simple signs of the lab, such as a call of
 ``Make``, are patterns that are matched against `GoFile.code`, so that no comment matches them. No

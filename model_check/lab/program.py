@@ -1,5 +1,8 @@
 """Copies a student's Raft into a Go module of its own, instruments the copy, and builds it.
 
+``raft-ref lab`` checks a solution of the Raft lab of MIT's 6.5840. The *hook* is its Go package
+that records the messages and injects faults.
+
 `build` is the entry point. `_ModuleCopy` follows the imports from the Raft's package, copies each
 local package side by side, and rewrites the import paths, so the checkout's layout does not matter.
 It classes each file as the student's or the course's, since `edits` instruments them differently.

@@ -1,5 +1,9 @@
 """Makes all runs of a student's built Raft, and decides the verdict.
 
+``raft-ref lab`` checks a solution of the Raft lab of MIT's 6.5840. It is built with a *hook*, a Go
+package that injects faults, writes *notes* on problems, and records all messages as a *wire*. A
+*control* is a run with planted damage, which shows that the checks can fail.
+
 A run is one of the course's tests, or is *steered*: the hook injects random faults. Before steered
 runs, `LabRuns.make_all` makes a *calm* run, without faults. It shows whether the Raft works at all
 and whether its messages are understood, and adapts the later runs. The `scripts` follow.

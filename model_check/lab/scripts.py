@@ -1,7 +1,9 @@
-"""The scripted runs of ``raft-ref lab``, which ``hook/scenes.go`` carries out.
+"""The runs of ``raft-ref lab`` that follow a fixed script, in place of random faults.
 
-The *scenes* test that any majority commits. The *control run* gives servers empty persisters, and
-the checks must notice the damage; see `model_check.findings.controls`.
+That command checks a student's Raft for MIT's 6.5840, and its Go code in ``hook/scenes.go`` carries
+the scripts out. The *scenes* test that any majority commits. The *control run* tests the checks
+themselves: it gives servers empty persisters, and the checks must notice the damage; see
+`model_check.findings.controls`.
 """
 
 from __future__ import annotations

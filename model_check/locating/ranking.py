@@ -1,4 +1,7 @@
-"""Orders a library's functions by how much they set a finding's run apart from passing steps.
+"""Ranks the functions of a faulty Raft by suspicion (spectrum-based fault localisation).
+
+A *finding* is a violation with the run that shows it. An instrumented build tells which *blocks* of
+code each step of that run executes, and which the steps of passing runs do.
 
 A block of code is suspicious if few passing steps execute it, and a step near the finding does.
 Classic formulas such as Ochiai's consider only the failing step. But a Raft bug often spoils hidden

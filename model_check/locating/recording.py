@@ -1,4 +1,7 @@
-"""Takes runs on a library's adapter, and records the blocks of code that each step executes.
+"""Records which blocks of a Raft's code each step executes, so that a bug can be located.
+
+The Raft runs behind an *adapter*, the program that feeds its servers one event at a time. It is
+built with *probes*, inserted calls that mark their blocks. A *finding* is a violation with its run.
 
 A step's *spectrum* is the set of those blocks. Each probe sets one byte in a shared file, which is
 cleared before each step and read after it. `run_spectra` repeats the run of a finding, and

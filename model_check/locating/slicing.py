@@ -1,5 +1,9 @@
 """Finds the statements that have done what a violation is about, such as granting the second vote.
 
+This helps to locate a bug in the source of a Raft under test. An instrumented build has recorded
+which blocks of code each step of the failing run executes. An `Effect` is a pattern for a kind of
+statement, such as an assignment to the vote.
+
 The finding names a server and a time, and its rule names an `Effect`. From that time backwards, the
 first step of that server with such a statement decides. A setter gives way to its caller, which has
 chosen the value.

@@ -1,5 +1,9 @@
 """Gathers the `Evidence` by which the `Locator` finds a bug in a stepped Raft.
 
+A *stepped* Raft is one that the checker feeds one event at a time. A *finding* is a violation with
+its run, *probes* are inserted calls that record which code runs, and the *base* is the version from
+before the user's change.
+
 `SteppedRecorder.evidence` repeats the run of each finding on the build with probes, and notes the
 *spectrum* of each step: the blocks of code that it executes. It takes some passing runs for
 comparison, once for all findings. Given a base, it also finds the first step on which the two

@@ -1,4 +1,6 @@
-"""Says for each rule which code usually breaks it, in stepped Rafts and Rafts with threads alike.
+"""Says for each of Raft's rules which statements usually break it, to locate a bug in the source.
+
+For example, a second vote in a term points to the line that assigns ``votedFor``.
 
 Rafts name their state as the paper does, so patterns find the statement that grants a vote or moves
 the commit index in Go, Python, Rust and Java. They are matched against code without white space,

@@ -1,4 +1,6 @@
-"""Generates client requests, and records their history for a linearizability check.
+"""The clients with which ``raft-ref maelstrom`` tests a Raft written for Jepsen's Maelstrom.
+
+They generate requests, and record their history for a linearizability check.
 
 The workload is Maelstrom's lin-kv: read, write and compare-and-set (cas) on a key-value store. No
 value is written twice to a key, so a read identifies its write. A key takes only a few dozen

@@ -1,8 +1,11 @@
-"""The controls of ``raft-ref maelstrom``; see `model_check.findings.controls`.
+"""Tests that ``raft-ref maelstrom`` would have noticed a stale read in a run that it has passed.
+
+A pass means little if the clients' history is too thin to expose one. So a *control* plants the
+damage, and the linearizability check must fail; see `model_check.findings.controls`.
 
 Maelstrom's protocol has no restart, and a node may keep files anywhere. So the damage is done to
-the record of a real run: to its wire by `model_check.wire.controls`, and here to its
-history.
+the record of a real run, and not to its nodes: here to the history, and by
+`model_check.wire.controls` to the recorded messages.
 """
 
 from __future__ import annotations

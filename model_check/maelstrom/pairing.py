@@ -1,4 +1,7 @@
-"""Converts the message log of a Maelstrom run into a wire.
+"""Converts the message log of a Maelstrom run into a *wire*, the recording that Raft's rules check.
+
+``raft-ref maelstrom`` runs Raft nodes that were written for Jepsen's Maelstrom, and logs all their
+JSON messages. `model_check.wire` then looks for contradictions between them.
 
 The log has separate messages, but a wire has calls: a request's ``send`` and ``deliver``, and its
 reply's ``handled`` and ``return``. So `write_wire` must pair each reply with the request that it

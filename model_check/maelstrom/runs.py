@@ -1,4 +1,8 @@
-"""Runs clusters of Maelstrom nodes under network faults, and decides the verdict.
+"""Carries out ``raft-ref maelstrom``: runs a Raft under network faults, and gives a verdict.
+
+The nodes speak the protocol of Jepsen's Maelstrom. After each run, their messages are checked
+against Raft's rules, and the clients' history for linearizability. A *control* is damage that is
+planted in a run's record, to show that these checks can fail.
 
 Each run starts a new cluster, and saves its files in a directory of its own. A run that shows too
 little, for example because no write succeeds, is inconclusive rather than a pass.

@@ -1,4 +1,9 @@
-"""The words in a picture of a run: for a message, for an action, and for what is wrong with it."""
+"""The short labels in the diagrams of a Raft run: for a message, an action, and a violation.
+
+The HTML reports and the explorer draw a run with a line for each server, where a label has room for
+only a few words. An *action* is an event at a server, or the delivery or loss of a message. An
+*alarm* marks the action that breaks a rule or violates a property.
+"""
 
 from __future__ import annotations
 

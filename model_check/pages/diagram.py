@@ -1,4 +1,6 @@
-"""Lays out a run as a space-time diagram: a line per server, time downwards, messages as arrows.
+"""Lays out a Raft run for an HTML page: a line per server, time downwards, messages as arrows.
+
+This is a space-time diagram. The *core* is raft-ref's own Raft.
 
 An arrow leads from the step that sent a message to the step in which it arrived, so a message that
 was long in flight is a long arrow. A message that is still in flight is a dotted line that ends

@@ -1,4 +1,8 @@
-"""The templates of all pages, and the functions that they use."""
+"""Sets up Jinja for raft-ref's HTML pages, such as a counterexample or the explorer of Raft runs.
+
+`environment` loads ``templates/``, and gives the templates the functions that draw states, logs and
+diagrams. `write_page` renders one of them to a file that needs neither a network nor scripts.
+"""
 
 from __future__ import annotations
 

@@ -1,6 +1,9 @@
-"""The messages of a run: which action sent each, and which are still in flight.
+"""Matches each message's arrival in a Raft run with its sending, to draw it as an arrow.
 
-Actions are given by their place in ``moments``, from 0.
+A run is a list of *moments*: each is an action, such as a delivery, with the messages that it
+sends. A delivery names only the message, and equal messages may be sent several times. So these
+functions choose the sending, and list the messages that are still in flight. Actions are given by
+their place in ``moments``, from 0.
 """
 
 from __future__ import annotations

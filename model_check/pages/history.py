@@ -1,4 +1,4 @@
-"""The timeline of a history around an operation that cannot be placed.
+"""Draws, for an HTML page, why a history of clients' operations is not linearizable.
 
 The linearizability search orders operations until it reaches an *impasse*: none can come next with
 the answer that its client got. `history_timeline` draws the operations around that point as bars,

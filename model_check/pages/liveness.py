@@ -1,4 +1,6 @@
-"""Writes the pages about liveness: an index with tables, and a page for each cell that fails.
+"""Writes the HTML pages of ``raft-ref liveness``: on which broken networks a Raft stalls.
+
+There is an index with tables, and a page for each cell that fails.
 
 A row of a table is a topology (which links are dead), a column is a set of features, and a cell is
 one check. A failure is shown as a *lasso*: a *stem* of steps that leads to a cycle, which repeats

@@ -1,4 +1,7 @@
-"""The logs of all servers as one table, as in Figures 6 to 8 of the paper: a column for an index.
+"""Lays out the logs of all Raft servers as one HTML table, as in Figures 6 to 8 of the paper.
+
+A server has a row, and an index a column. The input is each server's `StateView`, its state as
+pages show it.
 
 Long logs do not fit. The table then shows the end of each, and leaves out the other indices.
 """

@@ -1,6 +1,8 @@
-"""Writes the pages about the mutants (the bug catalogue), the rules and the proof.
+"""Writes the HTML pages about Raft's rules, their proof, and the catalogue of planted bugs.
 
-`write_mutants` shows the results of searches that have just run, and `write_rules` the rules.
+A *mutant* is raft-ref's own Raft with one such bug, and its page shows the run that the model
+checker has found against it. `write_mutants` shows the results of searches that have just run, and
+`write_rules` the rules.
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""Draws the structure of the proof as a matrix, with a dot wherever one formula needs another.
+"""Lays out, for an HTML page, which parts of the proof of Raft's safety depend on which.
+
+The picture is a matrix, with a dot wherever one formula needs another. An *action* is a transition
+of the proof's model, such as a vote.
 
 In `proof_drawing`, a row is a hypothesis and a column is a goal. The solver proves a goal as many
 *obligations*, and `UNSAT_CORES` holds the hypotheses that it used for each; another proof may need

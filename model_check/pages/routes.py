@@ -1,4 +1,6 @@
-"""Routes the arrows of a space-time diagram around its boxes.
+"""Routes the message arrows in the diagram of a Raft run around the boxes of its steps.
+
+`diagram` gives each server a column, with time running downwards, and calls this for the SVG paths.
 
 Each box has a row to itself, and between two columns is a gutter without boxes. An arrow leaves in
 the row of its sender, goes down the gutter beside its receiver, and arrives in the receiver's row.

@@ -1,4 +1,8 @@
-"""The state of a server as all pages show it: role, term, vote, and its log as cells."""
+"""Prepares a Raft server's state for HTML pages: role, term, vote, and its log as cells.
+
+Counterexamples and the explorer show a run step by step. So a `StateView` also knows how it differs
+from another state, usually the previous one, for the templates to highlight.
+"""
 
 from __future__ import annotations
 

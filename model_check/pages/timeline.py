@@ -1,4 +1,4 @@
-"""Layout of a run as a compact space-time diagram: a row for each server, time to the right.
+"""Lays out a Raft run as a compact diagram for an HTML page: a row per server, time to the right.
 
 An action is a dot with a word for its cause and one for its effect, so that a dozen actions fit
 beside the logs on one screen. Messages without an effect are folded: their dots are small, close

@@ -1,4 +1,8 @@
-"""Writes Go's cover profiles and LCOV."""
+"""Writes the file of ``raft-ref conform --coverage``: which lines of a Raft the check has run.
+
+There are two formats, Go's cover profile and LCOV, so that the usual viewers can show the result. A
+*block* is a piece of source whose execution is recorded as a whole.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Compiles probes into some functions of a Python adapter, as it loads them.
+"""Records whether the changed functions of a Python Raft run, by rewriting them on import.
+
+``conform --against`` warns of changed lines that no run has reached. For that, this hook compiles
+*probes* into those functions: statements that each set a byte in a file. It runs inside the
+*adapter*, the program through which the checker drives the Raft.
 
 A trace function would slow down every call. Python imports a copy of this module as
 ``sitecustomize``, so it runs in the user's Python, which may be old and lack raft-ref.

@@ -1,4 +1,9 @@
-"""Measures the code coverage of a Java library with JaCoCo, as its XML report."""
+"""Measures with JaCoCo which lines of a Java Raft library ``raft-ref conform --coverage`` runs.
+
+The checker drives the library through many processes of an *adapter*. `JacocoMeter` starts each
+with JaCoCo's agent, and merges their data into one XML report. It then cuts that down to the
+*protocol code*: the Raft itself, without test helpers and transports. `meter` has the interface.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Measures the code coverage of a Rust library with ``-C instrument-coverage``, as LCOV."""
+"""Measures with LLVM which lines of a Rust Raft library ``raft-ref conform --coverage`` runs.
+
+The library is built with ``-C instrument-coverage``, and the checker drives it through many
+processes of an *adapter*. `LlvmMeter` merges their counters into LCOV, and cuts that down to the
+*protocol code*: the Raft itself, without test helpers and transports. `meter` has the interface.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Loads the target that a command starts."""
+"""Loads the Raft under test that a user gives as a bare command: ``raft-ref conform -- COMMAND``.
+
+The command starts an *adapter*, a program through which the checker drives the Raft's servers.
+`load_command` wraps it as a `Target`, the interface that checks use. There is nothing to build, and
+in general no source. Only a Python program can be traced, to locate a bug in its code.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Loads a release or a checkout of a library whose adapter is shipped.
+"""Loads the Raft under test that ``--library`` names: a release or a checkout of a known library.
+
+raft-ref ships its *adapter*, the program through which the checker drives the library's servers. A
+`Target` is the interface that checks use, and its *base* is the version from before a change.
 
 `load_library` fills in a `Target` from the library's manifest. Nothing is built until a method asks
 `library_command`, which builds each version once in a session. The base of ``--against`` is another

@@ -1,4 +1,7 @@
-"""Finds a library's base: a directory, a revision of the checkout, or a release.
+"""Finds the *base* of ``conform --library ... --against``: the version to compare a change with.
+
+The user names a directory, a Git revision of the library's checkout, or a release. The base needs
+an *adapter*, the program that drives the library, which fits its own API.
 
 A revision is copied out of Git's objects by commands that only read. So neither the checkout nor
 its ``.git`` changes, no hook or filter runs, and nothing is fetched.

@@ -1,4 +1,10 @@
-"""Loads a user's own Raft, whose project file builds and starts its adapter."""
+"""Loads a user's own Raft as the `Target` of a check, from its project file ``raft-ref.toml``.
+
+That file has the commands that build and start the *adapter*, the program through which the checker
+drives the Raft's servers. The Raft as it stands is built in the user's directory. An earlier
+revision, or a build that records coverage, is made in a copy; `model_check.building.projects` does
+that work.
+"""
 
 from __future__ import annotations
 

@@ -1,5 +1,6 @@
-"""Puts a probe at the start of each basic block of a Rust or Java file, so that the probes tell
-which lines have run.
+"""Instruments a copy of a user's Rust or Java Raft, to record which of its lines a check runs.
+
+It inserts a *probe*, a call that sets one byte in a file, at the start of each basic block.
 
 As in ``go tool cover``, a *basic block* is a series of statements that ends after one with a branch
 or a jump. Rust's tests get no probes, nor does the code that `bodies` rules out. In Java, the body

@@ -1,5 +1,8 @@
 """Decides where in a Rust or Java file the call of a probe may be inserted.
 
+A *probe* is a call that records that its block has run. raft-ref inserts probes into a copy of the
+Raft under test, to measure coverage and to locate bugs.
+
 A call in the wrong place would break the user's build. So code gets no probe if the compiler may
 evaluate it, or if its syntax is not understood. The arguments of Rust's macros are not parsed, and
 so get none either.

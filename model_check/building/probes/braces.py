@@ -1,4 +1,7 @@
-"""Puts probes into a copy of a Rust or Java library.
+"""Instruments a copy of a Rust or Java Raft library, so that a bug can be located in its source.
+
+It inserts *probes*: calls that each set one byte in a file, by which the checker sees which code a
+step of a server has run.
 
 A call follows the opening brace of each function and branch. Branches without braces get no probe,
 nor do Rust's macros and ``const`` functions. The coverage tools of these languages would need an

@@ -1,4 +1,7 @@
-"""Puts probes into a copy of a Go library.
+"""Instruments a copy of a Go Raft, to measure coverage and to locate bugs in its source.
+
+It inserts *probes*: calls that each set one byte in a file, by which the checker sees which blocks
+of code a step of a server has run.
 
 ``go tool cover`` chooses the blocks, so they are those of ``go test -cover``. Only its counters are
 replaced: Go writes them only when a process exits, and not after each step or at a crash.

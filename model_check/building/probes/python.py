@@ -1,4 +1,8 @@
-"""Lists the basic blocks of Python sources, and starts an adapter with the `tracer` as its probes.
+"""Sets up the tracing of a Python Raft, to measure coverage and to locate bugs in its source.
+
+Compiled languages get *probes*, inserted calls that each set a byte in a file when their block
+runs. In Python, the `tracer` sets these bytes. This module numbers the basic blocks for it, and
+starts the *adapter*, the program through which the checker drives the Raft, with it.
 
 The sources are not copied. So it does not matter how the adapter finds them: beside its script, on
 ``PYTHONPATH``, or by an editable install.

@@ -1,4 +1,9 @@
-"""The table that a build keeps of the library's sources, and of the probes that record what ran."""
+"""Maps the number of each *probe* in an instrumented Raft back to its block of source code.
+
+A probe is an inserted call: number n sets byte n of a file when its block runs. The bytes mean
+nothing without this table, so it is stored beside the build, with the text of the sources. Coverage
+and the search for a bug's place both read it.
+"""
 
 from __future__ import annotations
 

@@ -1,5 +1,8 @@
 """Records which blocks of a Python adapter's Raft run, in a file with a byte for each block.
 
+The *adapter* is the program through which the checker drives that Raft. The checker reads the
+bytes, called *probes*, to measure coverage and to locate bugs. They are set by a trace function.
+
 Python imports a copy of this module as ``sitecustomize``, from ``PYTHONPATH``. So it runs in
 the user's Python, which may be old and lack raft-ref. ``lines.json`` beside it has the number
 of the probe at each line of each file. Until it exists, the loaded files are listed in ``loaded``.

@@ -1,5 +1,8 @@
 """Tells the files of a project's adapter from those of its Raft.
 
+A *project* is a user's own Raft with a ``raft-ref.toml``, and its *adapter* is the program through
+which the checker drives it. ``conform --against`` compares it with a *base*, an earlier revision.
+
 A base from before the adapter was written must borrow the adapter from *today*, the user's work
 tree, but must not get today's Raft with it. `adapter_files` guesses the adapter's sources by their
 names and texts, unless the project lists them. `lent_files` chooses what the base borrows: the

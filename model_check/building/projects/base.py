@@ -1,5 +1,8 @@
 """Builds the *base* of ``--against``: a project as it was before a change.
 
+A *project* is a user's own Raft with a ``raft-ref.toml``, and its *adapter* is the program through
+which the checker drives it. The check runs both versions, to tell new bugs from old ones.
+
 `choose_project_base` collects the files of a revision or of another directory. If these declare no
 adapter, the adapter's files are *lent* from *today*, the user's work tree. `built_base` then builds
 them in a copy.

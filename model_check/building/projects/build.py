@@ -1,4 +1,9 @@
-"""Runs the build that a project file names."""
+"""Runs the ``build`` command of a user's ``raft-ref.toml``, before that project's Raft is checked.
+
+The command compiles the *adapter*, the program through which the checker drives the Raft. An
+adapter may depend on a *kit*, raft-ref's library for its language, so the kits are written first.
+The same function builds in the user's directory and in a copy.
+"""
 
 from __future__ import annotations
 

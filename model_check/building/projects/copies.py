@@ -1,4 +1,7 @@
-"""Builds a project from other files than the user's, in a copy that stays in the cache.
+"""Builds a variant of a user's Raft project in a copy, which stays in raft-ref's cache.
+
+The variant is an earlier revision to compare with, or has sources that are instrumented for
+coverage. Neither may touch the user's own files.
 
 `built_copy` writes the files with their paths redirected to the copy, and runs the project's build,
 which is confined to the copy. A `_Stamp` of the previous build decides how much is reused:

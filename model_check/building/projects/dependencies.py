@@ -1,5 +1,8 @@
 """Finds the dependencies that Git ignores, for a copy of a project that fails without them.
 
+raft-ref builds an earlier revision, or an instrumented version, of a user's Raft in a copy. That
+copy has only the files that Git sees, which may not be enough.
+
 `with_dependencies_if_needed` first builds the copy without them, and adds them only if that fails.
 Most ignored files are outputs, which hold the Raft of *today*, the user's work tree. So only known
 kinds of inputs are taken: folders such as ``vendor``, Go's workspace and checksum files, jars

@@ -1,5 +1,8 @@
 """Finds, reads and validates a project file, ``raft-ref.toml``.
 
+With this file, a user tells ``raft-ref conform`` how to build and start the *adapter*, the program
+through which the checker drives the user's own Raft.
+
 `find_project` searches upwards from a directory, and `read_project` checks the table ``[conform]``
 key by key, so that an error can name its line. The resulting `Project` turns the table into the
 command that starts the adapter. ``docs/reference/project-file.md`` describes the keys.

@@ -1,4 +1,10 @@
-"""Adds a Raft that is a Go dependency to the files of a project, so that it gets probes too."""
+"""Copies a Raft library that a user's Go program imports into the copy of the user's project.
+
+To locate a bug, raft-ref rebuilds the project from a copy with *probes*, inserted calls that record
+which code runs. If the Raft is a dependency, its code is in Go's module cache, and would get none.
+A linked module is taken for a Raft if it has a function named like ``requestVote`` or ``campaign``.
+A `Tree` holds a copy's files in memory.
+"""
 
 from __future__ import annotations
 

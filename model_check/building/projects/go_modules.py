@@ -1,5 +1,8 @@
 """Reads the manifests of Go modules, and lends a module's ``vendor`` folder to its adapter.
 
+The *adapter* is the program through which the checker drives a user's Go Raft. It must build with
+the same vendored dependencies as that Raft.
+
 The adapter is a module of its own, and Go reads only the main module's ``vendor``. So the adapter
 is built with another ``go.mod``, which replaces each vendored module by its folder, and with an
 overlay, which gives each such folder the ``go.mod`` that ``go mod vendor`` has removed. Both are

@@ -1,5 +1,9 @@
 """Keeps the install steps of a copy's build from overwriting programs that the user installed.
 
+raft-ref runs the user's build command in a copy of the project, with an earlier revision or
+instrumented sources. A step such as ``go install`` would put that variant in the place of the real
+program.
+
 `redirected_installs` points the install folders of Go, Cargo and Maven to a folder beside the copy.
 `refuse_installs` rejects the build commands that cannot be redirected, such as ``sudo make
 install``. Without Landlock, the Linux sandbox that confines a build, it also searches the command

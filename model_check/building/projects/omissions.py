@@ -1,4 +1,6 @@
-"""Chooses the files that copies of a project leave out.
+"""Chooses the files to leave out when a user's Raft project is copied for another build.
+
+Such a copy has an earlier revision or instrumented sources, and its size is limited.
 
 These are the files that the project lists under ``exclude``. If the repository is too large to
 copy, they are also the files that the build is least likely to need.

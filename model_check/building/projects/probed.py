@@ -1,4 +1,7 @@
-"""Gives a user's own adapter probes, without changing the user's files.
+"""Builds an instrumented copy of a user's own Raft, to measure coverage and to locate bugs.
+
+A *probe* is an inserted call that sets a byte in a file when its block runs. The *adapter* is the
+program through which the checker drives the Raft. The user's files are not changed.
 
 `probed_project` guesses the language, inserts a numbered probe into each block of the handwritten
 Go, Rust or Java sources, and compiles a copy with the project's own ``build``. It then starts the

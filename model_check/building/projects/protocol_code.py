@@ -1,4 +1,8 @@
-"""Tells a user's Raft from the other handwritten code of the project.
+"""Tells a user's Raft, the *protocol code*, from the other handwritten code of the project.
+
+Only that code counts for coverage, and is suspected of a bug. *Probes* are inserted calls that
+record which blocks have run. The *adapter* is the program through which the checker drives the
+Raft, and the *skeletons* are raft-ref's starting points for one.
 
 Packages of which nothing runs, such as a server around the Raft, are known only after some runs.
 The adapter is left out too, unless the Raft is in it, as in the skeletons.

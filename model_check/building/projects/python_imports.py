@@ -1,5 +1,8 @@
 """Makes Python import a project's modules from a copy, however the original is installed.
 
+``conform --against`` runs an earlier revision of a user's Raft from a copy. With an editable
+install, Python would still import today's code, and every new bug would look old.
+
 This file is the ``sitecustomize`` of the copy's commands, with a call of `install` appended. The
 user's own Python runs it, so it imports only the standard library.
 """

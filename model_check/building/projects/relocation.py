@@ -1,4 +1,7 @@
-"""Rewrites the references to a project so that they lead to its copy.
+"""Rewrites the references to a user's Raft project, so that a build in a copy uses only that copy.
+
+The copy may hold the *base*, the earlier revision with which ``conform --against`` compares a
+change.
 
 A base that used the current Raft would show every new bug too, and the check would pass. References
 are absolute paths in files, commands and variables, symbolic links, and installed Python packages.

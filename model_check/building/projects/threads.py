@@ -1,5 +1,10 @@
 """Prepares the build of a project whose Go Raft owns its threads, and starts its adapter once.
 
+The checker runs such a Raft in virtual time, with repeatable scheduling, which needs a patched
+standard library: the *overlay*. The *adapter* is the user's program that starts one server, and the
+*world* simulates the network and the faults around the servers. A *life* lasts from a start to a
+crash.
+
 The project's own ``build`` compiles the adapter. Its environment makes Go use the overlay of
 `model_check.building.go_overlay`, to which this module adds the project's ``main_files`` and its
 vendored modules. raft-ref then builds the kit's *world*, which starts the adapter once for each

@@ -1,4 +1,9 @@
-"""Scenarios of the Raft of Figure 2. Servers are digits: ``"23"`` is S2 and S3; see `Story`."""
+"""The guided lessons on basic Raft (Figure 2) that a reader can step through in the explorer.
+
+Each function scripts one run on a `Story`: it elects leaders, delivers messages, and gives some
+moments a caption or an exercise with ``say``. The real Raft takes the steps. Servers are digits:
+``story.send(1, "23")`` delivers the latest message of S1 to S2 and to S3.
+"""
 
 from __future__ import annotations
 

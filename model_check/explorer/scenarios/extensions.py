@@ -1,4 +1,9 @@
-"""Scenarios of extensions with fixed members. ``"23"`` means S2 and S3; see `Story`."""
+"""The guided lessons on Raft's extensions with fixed members, for a reader to step through.
+
+Each function scripts one run of the explorer on a `Story`, and gives some moments a caption or an
+exercise with ``say``. Its decorator has the title, and turns the extension on. Servers are digits:
+``"23"`` means S2 and S3.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Scenarios in which the members change. For strings such as ``"12plus3"``, see `moves`."""
+"""The guided lessons on Raft's membership changes (§6), for a reader to step through.
+
+Each function scripts one run of the explorer on a `Story`, and gives some moments a caption or an
+exercise with ``say``. Servers are digits. The configuration ``"12"`` has the voters S1 and S2,
+``"12plus3"`` also the learner S3, and ``"12to23"`` is joint.
+"""
 
 from __future__ import annotations
 

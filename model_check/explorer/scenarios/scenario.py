@@ -1,4 +1,9 @@
-"""A scenario, and the decorator that makes one."""
+"""Defines a *scenario*: a guided Raft run with captions, which the explorer shows step by step.
+
+The decorator `scenario` makes one of a function that scripts the run on a `Story`. The run is a
+list of *moves*, its actions, and each caption is stored under the moves that lead to it. An
+*address* is the URL that opens the run at one of these moments.
+"""
 
 from __future__ import annotations
 

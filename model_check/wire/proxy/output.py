@@ -1,4 +1,7 @@
-"""Writes the proxy's wire to a file.
+"""Writes the file in which ``raft-ref record etcd``, a proxy, records a cluster's Raft messages.
+
+That *wire* is checked later. A *gap* is a record which says that messages may be missing from there
+on.
 
 The file has no buffer, so killing the proxy loses no message that was passed on. If the disk fills
 up, the file ends with a gap. The verdict is then ``inconclusive``, unless the recorded part proves

@@ -1,4 +1,7 @@
-"""Turns the etcd messages that pass the proxy into the records of a wire.
+"""Turns the Raft messages that pass the proxy of ``raft-ref record etcd`` into records.
+
+The result is a *wire*, the recording that ``raft-ref wire`` checks. A *life* is one run of a
+server's process, and a *gap* is a record which says that messages may be missing.
 
 Each member ID is one server of the recording. So a member that is removed, and added again with an
 empty directory, is a new server, and is not reported for losing its log. See

@@ -2,6 +2,9 @@
 
 It listens on one port for each member, and copies each connection's bytes to and from that member.
 A connection that cannot be decoded is still relayed, and the wire gets a gap.
+
+The *wire* is the recording, which ``raft-ref wire`` checks later. A *gap* in it says that messages
+may be missing from there on.
 """
 
 from __future__ import annotations

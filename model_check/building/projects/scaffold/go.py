@@ -1,4 +1,6 @@
-"""Sets up an adapter in Go beside the user's module.
+"""Generates the Go files of ``raft-ref adapter new``, beside the module with the user's Raft.
+
+An *adapter* is the program through which the checker drives that Raft.
 
 `on_kit` sets up an adapter that uses the *kit*, raft-ref's Go module for adapters. That adapter is
 a module of its own, so the user's module keeps its Go version and needs no kit. Its ``go.mod``

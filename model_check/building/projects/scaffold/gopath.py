@@ -1,4 +1,9 @@
-"""Finds the import path of Go sources from before modules, which have no ``go.mod``."""
+"""Finds the import path of a Go Raft from before modules, which has no ``go.mod``.
+
+``raft-ref adapter new`` generates a program that imports the user's Raft, and must give such
+sources a module for that. Its path has to be the one by which their packages already import each
+other.
+"""
 
 from __future__ import annotations
 

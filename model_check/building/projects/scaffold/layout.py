@@ -1,4 +1,9 @@
-"""Decides where a new adapter and its project file go."""
+"""Decides in which directories ``raft-ref adapter new`` creates its files.
+
+There are two: the folder of the *adapter*, the program through which the checker will drive the
+user's Raft, and the directory of the *project file* ``raft-ref.toml``, which says how to build and
+start it.
+"""
 
 from __future__ import annotations
 

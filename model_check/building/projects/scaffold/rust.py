@@ -1,4 +1,6 @@
-"""Sets up an adapter in Rust beside the user's crate.
+"""Generates the Rust files of ``raft-ref adapter new``, beside the crate with the user's Raft.
+
+An *adapter* is the program through which the checker drives that Raft.
 
 The adapter is a workspace of its own. Cargo could not load a workspace whose member depends on the
 kit before raft-ref has written the kit.

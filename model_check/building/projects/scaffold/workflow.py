@@ -1,4 +1,9 @@
-"""Writes the GitHub workflow that checks each pull request, and the stateful test of a core."""
+"""Generates the files by which ``raft-ref adapter new`` puts a user's Raft under continuous test.
+
+One is a GitHub workflow that checks each pull request. The other is a Hypothesis test for a *core*,
+a Raft written as a pure step function in Python. Both are added to a `Scaffold`, the set of files
+that the command then writes.
+"""
 
 from __future__ import annotations
 
