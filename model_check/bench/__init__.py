@@ -5,11 +5,14 @@
 - `on_ray`: one search on threads and on Ray's actors;
 - `installations` and `orphans`: run and time this installation, or another one;
 - `conform`: how fast ``raft-ref conform`` finds bugs;
+- `searches`: how soon its random searches do, with and without an adapter's own runs;
+- `libraries`: how long a whole check of a library takes;
 - `real_bugs`: how many of the libraries' historical bugs it finds;
 - `traces`: how fast ``raft-ref trace`` checks the traces that `recordings` generates;
 - `wires`: how fast ``raft-ref wire`` is, and in how much memory;
 - `histories`: how fast ``raft-ref linearizable`` is;
 - `cluster` and `catch_up`: a live cluster; they need the extra ``cluster``, and so have their own
   `cluster_report` and `cluster_text`;
+- `against_etcd`: that cluster beside one of `etcd`;
 - `report` and `text`: the results as JSON, and for a terminal.
 """

@@ -18,6 +18,18 @@ the result, and `transfer` copies it to the nodes of a Ray cluster. `go_overlay`
 with threads repeatable, and `go_runtime` applies it to a harness. `projects` builds a user's own
 Raft, by the commands of its project file.
 
+These modules are their tools:
+
+- `git` reads a repository, `revisions` gets the sources of the base, and `changes` compares them
+  with today's.
+- `processes` runs a build tool, and `confinement` limits what it may write. `errors` has the
+  exceptions, and `build_errors` says why an adapter does not build.
+- `go_download`, `go_settings` and `go_program` fetch Go, and read its settings and its programs.
+  `supervisor` builds the programs that run a Linux program in the simulated world.
+- `source_code` finds functions and lines, with `syntax_trees`. `stacks` reads the stack of a crash,
+  and `assertions` recognizes functions such as ``assert``.
+- `library_part` names the library in a JSON report.
+
 To ship another library, add a folder to `model_check.adapters.libraries`. To treat some targets
 differently, add a field to `Target` that says why, and set it in the loaders.
 """

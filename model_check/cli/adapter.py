@@ -1,4 +1,9 @@
-"""``raft-ref adapter``: write an adapter, and test it."""
+"""``raft-ref adapter``: write an adapter, and test it.
+
+An *adapter* is the user's small program through which ``raft-ref conform`` feeds their Raft one
+event at a time. ``adapter new`` is in `adapter_new`. ``adapter test`` and ``adapter protocol`` are
+here.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""``raft-ref adapter new --library``: copies a shipped adapter into a checkout of its library."""
+"""``raft-ref adapter new --library``: copies a shipped adapter into a checkout of its library.
+
+An *adapter* is the program through which ``raft-ref conform`` drives a Raft. raft-ref ships one for
+several public libraries. A maintainer whose changes break it takes a copy to edit, and a
+``raft-ref.toml`` then points to that copy.
+"""
 
 from __future__ import annotations
 

@@ -136,8 +136,9 @@ def _for_core(core: str, *, workflow: bool) -> None:
     here = Path.cwd()
     with as_usage_error():
         core_named(core)
+    test = here / CORE_TEST
     try:
-        with usable(test := here / CORE_TEST):
+        with usable(test):
             has_test = test.is_file() and core in test.read_text("utf-8", "replace")
             if not (workflow and has_test):  # else only the workflow is missing
                 add_core_test(scaffold, core, here)
@@ -158,7 +159,8 @@ def _existing_project() -> Project | None:
 def _extend(project: Project, language: str, *, workflow: bool) -> None:
     if not workflow:
         raise TargetError(f"{project} exists, and has an adapter: for a second one, give a DIR")
-    add_workflow(scaffold := Scaffold(), language, project.directory)
+    scaffold = Scaffold()
+    add_workflow(scaffold, language, project.directory)
     scaffold.write()
     _report(scaffold, [])
 

@@ -1,4 +1,8 @@
-"""``--against``: the option that names the base, the target as it was before a change."""
+"""``--against``: the option that names the base, the target as it was before a change.
+
+The *target* is the Raft under test. With a base, ``raft-ref conform`` fails only for what the base
+does not do too. The name may also come from the project file, ``raft-ref.toml``.
+"""
 
 from __future__ import annotations
 

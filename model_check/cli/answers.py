@@ -1,5 +1,8 @@
 """Gives the `Answer` of a check in every form that the options ask for.
 
+An `Answer` is the result of any check as one value: its verdict, findings and caveats. Its forms
+are the text, the JSON report, the HTML page, JUnit and GitHub's annotations.
+
 A command that checks something ends with ``return give_answer(answer, report, ...)``.
 """
 

@@ -90,7 +90,8 @@ def bench_command(
     report = BenchReport(
         size=size, measurements=measurements, profiles=profiles, against_tlc=comparisons
     )
-    if write_json(report, json_path):
+    is_stdout_free = write_json(report, json_path)
+    if is_stdout_free:
         show_table(engines_table(measurements))
         show_table(profiles_table(profiles))
         if comparisons:
@@ -157,7 +158,8 @@ def traces_command(*, against: str | None, lines: int, json_path: Path | None) -
     """
     with measuring() as on_progress:
         speeds = list(measure_traces(installations(against), lines, on_progress))
-    if write_json(TraceBenchReport(traces=speeds), json_path):
+    is_stdout_free = write_json(TraceBenchReport(traces=speeds), json_path)
+    if is_stdout_free:
         show_table(traces_table(speeds))
     return 0
 
@@ -179,7 +181,8 @@ def wires_command(*, against: str | None, lines: int, json_path: Path | None) ->
     """
     with measuring() as on_progress:
         speeds = list(measure_wires(installations(against), lines, on_progress))
-    if write_json(WireBenchReport(wires=speeds), json_path):
+    is_stdout_free = write_json(WireBenchReport(wires=speeds), json_path)
+    if is_stdout_free:
         show_table(wires_table(speeds))
     return 0
 
@@ -207,7 +210,10 @@ def linearizable_command(
     commands = installations(against)
     with measuring() as on_progress:
         speeds = measure_histories(commands, operations, seconds, on_progress)
-    if write_json(HistoryBenchReport(installations=commands, histories=speeds), json_path):
+    is_stdout_free = write_json(
+        HistoryBenchReport(installations=commands, histories=speeds), json_path
+    )
+    if is_stdout_free:
         show_table(histories_table(speeds))
     return 0
 
@@ -232,7 +238,8 @@ def ray_command(*, size: Size, json_path: Path | None) -> int:
     prepare_explorer()
     with live_progress(STARTING) as on_progress:
         searches = list(compare_with_threads(size, on_progress))
-    if write_json(RayBenchReport(searches=searches), json_path):
+    is_stdout_free = write_json(RayBenchReport(searches=searches), json_path)
+    if is_stdout_free:
         show_table(ray_table(searches))
     return 0
 

@@ -1,4 +1,8 @@
-"""``raft-ref bench cluster``: the performance of a live cluster."""
+"""``raft-ref bench cluster``: the performance of a live cluster.
+
+`model_check.cli.bench` has the options. It imports this module only when the command runs, since
+the cluster's dependencies are an optional extra.
+"""
 
 from __future__ import annotations
 
@@ -36,9 +40,10 @@ def bench_cluster(
             caught_up = measure_catch_up(update)
     except BenchError as error:
         raise click.ClickException(str(error)) from None
-    if write_json(
+    is_stdout_free = write_json(
         ClusterBenchReport(measurements=found, catch_up=caught_up, etcd=beside), json_path
-    ):
+    )
+    if is_stdout_free:
         show_table(cluster_table(found))
         click.echo(describe_catch_up(caught_up))
         click.echo(textwrap.fill(REMARKS, 98))

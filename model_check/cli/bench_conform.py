@@ -1,4 +1,9 @@
-"""``raft-ref bench conform`` and ``bench bugs``: their options and output."""
+"""``raft-ref bench conform`` and ``bench bugs``: their options and output.
+
+Both measure the checker of other people's Rafts: the first how fast it is, the second how many of
+the libraries' historical bugs it finds. The arguments of ``bench conform`` select one of several
+benchmarks. An *installation* is a copy of raft-ref: this one, or the one of ``--against``.
+"""
 
 from __future__ import annotations
 
@@ -111,7 +116,8 @@ def conform_command(
         speeds = measure_oracles(commands, ONE_LINE_BUGS, seconds, on_progress)
     functions = [bug.function for bug in ONE_LINE_BUGS]
     report = ConformBenchReport(budget=seconds, bugs=functions, installations=speeds)
-    if write_json(report, json_path):
+    is_stdout_free = write_json(report, json_path)
+    if is_stdout_free:
         show_table(conform_table(speeds))
     return 0
 
@@ -137,9 +143,10 @@ def _compare_checks(
 
 
 def _report_checks(checks: Sequence[QuickCheck], json_path: Path | None) -> int:
-    if write_json(
+    is_stdout_free = write_json(
         ConformBenchReport(budget=0, bugs=[], installations=[], checks=checks), json_path
-    ):
+    )
+    if is_stdout_free:
         show_table(checks_table(checks))
     return 0
 
@@ -186,7 +193,8 @@ def bugs_command(
     Exit codes: 0 measured; 2 usage; 4 a check was inconclusive, or a build failed.
     """
     try:
-        bugs, own = select_bugs(names), OwnAdapter(project) if project else None
+        bugs = select_bugs(names)
+        own = OwnAdapter(project) if project else None
     except TargetError as error:
         raise click.ClickException(str(error)) from None
     if only_lists:
@@ -218,7 +226,8 @@ def bugs_command(
     report = BugsBenchReport(
         depth=depth, seed=seed, results=results, simulation=speeds, against=others
     )
-    if write_json(report, json_path):
+    is_stdout_free = write_json(report, json_path)
+    if is_stdout_free:
         show_table(results_table(results))
         show_table(totals_table(results))
         if others:

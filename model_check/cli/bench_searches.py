@@ -65,7 +65,8 @@ def bench_searches(
         click.echo("warning: interrupted; only the finished builds are reported", err=True)
     comparison = compare_trials(trials, limit)
     report = ConformBenchReport(budget=limit, bugs=[], installations=[], searches=comparison)
-    if write_json(report, json_path):
+    is_stdout_free = write_json(report, json_path)
+    if is_stdout_free:
         show_table(times_table(comparison))
         show_table(rates_table(trials))
         for sentence in conclusions(comparison, limit):

@@ -1,5 +1,8 @@
 """``raft-ref check``: explore a core of Raft, by default the reference core.
 
+A *core* is a Raft that is a pure Python step function, and a *mutant* is the reference core with a
+planted bug. An *exploration* is an exhaustive search within bounds.
+
 `check_command` runs the *plan*, a fixed list of searches. Options that describe an exploration, or
 the bounds of a catalogued mutant, add that exploration in front, where it can only fail the check.
 Only ``--max-term`` narrows the check to the exploration, so no pass rests on a default of one term.
@@ -386,5 +389,6 @@ def _write_graph(setup: Setup, path: Path, budget: Budget) -> None:
             text, is_complete = graph_file(setup.system(), path.suffix, deadline)
         except GraphTooLarge as error:
             raise click.ClickException(f"{path} not written: {error} to write it") from None
-    if save(path, GRAPH, text) and not is_complete:
+    is_saved = save(path, GRAPH, text)
+    if is_saved and not is_complete:
         click.echo(f"note: the graph in {path} ends at the depth of the first violation", err=True)

@@ -1,4 +1,9 @@
-"""``raft-ref check replay``: replay the counterexample of a JSON report."""
+"""``raft-ref check replay``: replay the counterexample of a JSON report.
+
+A *core* is a Raft that is a pure Python step function. The report's actions are taken again on the
+core as it is now, to see whether a fix has removed the violation. `model_check.cli.check` also
+prints its counterexamples with `export_run`.
+"""
 
 from __future__ import annotations
 

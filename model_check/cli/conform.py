@@ -1,5 +1,7 @@
 """``raft-ref conform``: check an implementation of Raft behind an adapter.
 
+An *adapter* is the program through which the checker drives a user's Raft, the *target*.
+
 `conform_command` turns its options into `CheckOptions`, lets `model_check.conform.check` run the
 *plan* (the fixed list of searches), and writes the outcome.
 """

@@ -1,4 +1,10 @@
-"""The options that ``raft-ref conform`` shares with its subcommands."""
+"""The options that ``raft-ref conform`` shares with its subcommands.
+
+All of them drive a user's Raft through an *adapter* program. `JudgeOptions` suffices to play a
+saved run, and `CounterexampleOptions` adds what a search needs. A *profile* is a set of allowed
+deviations from the paper's rules. Each field becomes one or several options; see
+`model_check.cli.options.groups`.
+"""
 
 from __future__ import annotations
 

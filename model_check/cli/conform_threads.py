@@ -1,4 +1,9 @@
-"""``raft-ref conform``, its replay and ``adapter test``, for a Raft that owns its threads."""
+"""``raft-ref conform``, its replay and ``adapter test``, for a Raft that owns its threads.
+
+Such a Raft is not fed single events, but runs freely in a simulated cluster. The three commands
+turn to this module once they know that. It refuses the options that only a stepped Raft has, and
+calls `model_check.conform.threads.ThreadedCheck`.
+"""
 
 from __future__ import annotations
 

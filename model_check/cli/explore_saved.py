@@ -1,4 +1,9 @@
-"""``raft-ref explore --replay``: opens a saved run, and says so if it does not end as it did."""
+"""``raft-ref explore --replay``: opens a saved run, and says so if it does not end as it did.
+
+The explorer shows a run step by step in a browser. Each page has an *address*, a query string with
+the whole run. A saved run is a report of ``check``, or a *schedule*, which lists its steps. It is
+played on the code as it is now, so its violation may be gone.
+"""
 
 from __future__ import annotations
 
@@ -43,7 +48,8 @@ def open_on_core(path: Path, replayed: ReplayedCore) -> tuple[ExplorerPages, str
         cluster, played = on_core(saved)
         first = _address_of(pages, cluster, played.actions)
     except AddressError as error:
-        problem, (name, _) = f"{path} does not fit {named}: {error}", _finding_in(saved)
+        problem = f"{path} does not fit {named}: {error}"
+        name, _ = _finding_in(saved)
         if is_finding(name):
             problem += f"\nIt was saved for {name}; {advice or 'the bug may be fixed'}."
         raise AddressError(problem) from None

@@ -1,4 +1,8 @@
-"""``--github``. `model_check.cli.answers.give_answer` reads its value from the context."""
+"""``--github``, with which a check also prints its findings as annotations for GitHub Actions.
+
+The value is kept in click's context, so no command has to pass it on.
+`model_check.cli.answers.give_answer` asks `wants_annotations`.
+"""
 
 from __future__ import annotations
 

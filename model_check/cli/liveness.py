@@ -200,7 +200,8 @@ def conform_liveness_command(options: _AdapterTableOptions, /) -> int:
     arguments = (*words, *adapter.arguments)
     try:
         with Learner(adapter, workers=1, deadline=request.budget.deadline) as learner:
-            servers, name = TimedAdapter(learner), learner.table.init.name
+            servers = TimedAdapter(learner)
+            name = learner.table.init.name
             timers = ", ".join(["election_timeout", "heartbeat_timeout", *servers.offered])
             subject = f"{name}; its only timers: {timers}; election timers reset as in Figure 2"
             column = LivenessColumn(name, servers, "conform liveness", arguments)
@@ -270,7 +271,8 @@ def _check(
     """
     assumptions = request.assumptions
     topologies = request.topologies
-    (budget, deadline), limit = request.budget.begun(), replace(request.budget, deadline=None)
+    budget, deadline = request.budget.begun()
+    limit = replace(request.budget, deadline=None)
 
     def row_of(topology: Topology, *_: object) -> list[LivenessCell]:
         return table_rows([topology], on_worker(), assumptions, limit)[0]

@@ -86,6 +86,7 @@ def mutants_command(
 def list_command(*, ids: tuple[str, ...], json_path: Path | None) -> int:
     """List the mutants, without exploring them."""
     chosen = with_ids(ids, MUTANTS, "mutant", "mutants list")
-    if write_json(mutant_list_report(chosen), json_path):
+    is_stdout_free = write_json(mutant_list_report(chosen), json_path)
+    if is_stdout_free:
         show_table(catalogue_table(chosen))
     return 0

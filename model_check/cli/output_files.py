@@ -52,7 +52,8 @@ class OutputFile(Output):
         """See `Output.require_usable`."""
         if str(value) == "-":
             return []
-        with usable(path := Path(value)):
+        path = Path(value)
+        with usable(path):
             require_writable(path, self.kind)
         return [] if is_stream(path) else [path]
 
@@ -68,7 +69,8 @@ class OutputDirectory(Output):
 
     def require_usable(self, value: str | Path) -> list[Path]:
         """See `Output.require_usable`."""
-        with usable(directory := Path(value)):
+        directory = Path(value)
+        with usable(directory):
             require_room(next(filter(os.path.lexists, (directory, *directory.parents))))
         paths = [directory]
         for pattern, kind in self.kinds.items():

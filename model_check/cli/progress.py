@@ -1,4 +1,8 @@
-"""Shows the progress of a check on standard error."""
+"""Shows the progress of a check on standard error.
+
+The code of ``raft-ref conform`` reports its phases to a `CheckObserver`, and knows no terminal.
+`ShownProgress` is the observer that the command line gives it.
+"""
 
 from __future__ import annotations
 

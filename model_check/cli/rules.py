@@ -70,7 +70,8 @@ def rules_command(
     if subcommand_follows(context):
         return 0
     chosen = with_ids(ids, RULES_BY_ID, "rule", "rules")
-    if write_json(rules_report(chosen), json_path):
+    is_stdout_free = write_json(rules_report(chosen), json_path)
+    if is_stdout_free:
         show_table(rules_table(chosen))
         for line in without_guard(rule.id for rule in chosen):
             click.echo(line)
@@ -87,7 +88,8 @@ def rules_command(
 @json_option
 def profiles_command(*, json_path: Path | None) -> int:
     """Show the deliberate deviations from rules that implementations may be allowed."""
-    if write_json(profiles_report(PROFILES.values()), json_path):
+    is_stdout_free = write_json(profiles_report(PROFILES.values()), json_path)
+    if is_stdout_free:
         show_table(profiles_table())
     return 0
 
@@ -128,7 +130,8 @@ def _judge_deviations(
     path: Path, spreading: Spreading, deadline: Deadline, json_path: Path | None
 ) -> int:
     try:
-        profile, lock = read_profile(path), lock_of(path)
+        profile = read_profile(path)
+        lock = lock_of(path)
     except ProfileError as error:
         raise click.ClickException(str(error)) from None
     if not profile.safety_deviations:

@@ -1,4 +1,9 @@
-"""``--save-schedule`` of ``raft-ref conform``: the first finding, or a file for each."""
+"""``--save-schedule`` of ``raft-ref conform``: the first finding, or a file for each.
+
+A *schedule* is a file with the steps of a run, which ``raft-ref conform replay`` plays again. A
+*cause* is one presumed bug with its findings. A *limit of availability* is a stall under a lasting
+fault that fails no check; its run goes into the subdirectory ``limits``.
+"""
 
 from __future__ import annotations
 
@@ -66,11 +71,13 @@ def save_runs(outcome: SteppedOutcome, target: str | None) -> None:
         return
     for cause in outcome.causes or [ViolationGroup(findings=tuple(findings))]:
         for finding, file in _files_of(cause, target):
-            if _write(setup, finding, Path(file)):
+            is_saved = _write(setup, finding, Path(file))
+            if is_saved:
                 click.echo(f"saved: {shlex.join(replay_command(setup, file))}", err=True)
     for limit in outcome.availability_limits:
         # Scripts take each file of the directory itself for a finding.
-        with saving(path := Path(target, "limits", limit.file_name)):
+        path = Path(target, "limits", limit.file_name)
+        with saving(path):
             path.parent.mkdir(exist_ok=True)
             write(path, SAVED_RUN, limit.schedule)
             click.echo(f"limit: {shlex.join(replay_command(setup, str(path)))}", err=True)

@@ -1,4 +1,8 @@
-"""Runs several searches one after the other, under one deadline."""
+"""Runs several searches one after the other, under one deadline.
+
+Commands such as ``raft-ref mutants`` run one search for each item of a list. `in_turn` shows which
+one is running, and keeps the results so far if time runs out.
+"""
 
 from __future__ import annotations
 

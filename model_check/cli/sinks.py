@@ -1,4 +1,8 @@
-"""Writes the outcome of ``conform``, its subcommands or ``schedule`` wherever the options say."""
+"""Writes the outcome of ``conform``, its subcommands or ``schedule`` wherever the options say.
+
+`Sinks` groups the options ``--show``, ``--json`` and ``--html``. Its `write` is the last call of
+those commands: it turns the outcome of the check into an answer, prints that, and saves the runs.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""``--engine ray`` for commands that do many independent searches."""
+"""``--engine ray`` for commands that do many independent searches.
+
+For example, ``raft-ref mutants`` has one search for each planted bug. `Spreading.search_each` runs
+them one after the other, or all at once on a Ray cluster, and yields the results in order.
+"""
 
 from __future__ import annotations
 

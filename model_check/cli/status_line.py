@@ -48,7 +48,8 @@ class WithSpeed(NamedTuple):
 
 def explain_slowness() -> None:
     """Print, once, what an adapter has said about its slow events."""
-    if explanation := SPEED.new_explanation():
+    explanation = SPEED.new_explanation()
+    if explanation:
         click.echo(f"note: {explanation}", err=True)
 
 
@@ -132,7 +133,11 @@ def described_bar(starting: object) -> Iterator[Callable[[object, int | None, in
     """Show a status, with a bar on a terminal. Yields ``show(status, done, total)``, in which None
     leaves a number as it was. The status is turned into text each time that it is displayed."""
     with _display(starting) as show:
-        _displays.append(update := lambda status: show(status, None, None))
+
+        def update(status: str) -> None:
+            show(status, None, None)
+
+        _displays.append(update)
         try:
             yield show
         finally:

@@ -1,4 +1,9 @@
-"""``raft-ref trace``: check a recorded trace of running servers."""
+"""``raft-ref trace``: check a recorded trace of running servers.
+
+A *trace* is the log that a real Raft's servers write of their own steps. The command reads it,
+checks each step against Raft's rules (`model_check.trace`), and gives the answer. A *profile* is a
+set of allowed deviations from those rules, and each format has a default one.
+"""
 
 from __future__ import annotations
 

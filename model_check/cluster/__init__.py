@@ -5,5 +5,5 @@
 - `simulated`: runs and checks simulations, many at a time;
 - `tortured`: checks a torture run;
 - `status`: the state of running servers, as a table;
-- `report` and `text`: the results as JSON, and for a terminal.
+- `answer` and `report`: the results in words, and as JSON.
 """

@@ -6,7 +6,9 @@ into JSON; no other module here has words for the user.
 
 `check` directs the default check, with its `options`. It takes a `measurement` of the code that
 runs, updates the `baseline`, names the `known_bugs`, and finds the `locations` of the causes.
-`single_search` and `replay` check a Raft in other ways, and `stepped` has the outcome
-of all three. `threads` checks and replays a Raft that owns its threads. Each of these tells an
-`observer` of its progress.
+`single_search` and `replay` check a Raft in other ways, and `stepped` has the outcome of all three.
+`threads` checks and replays a Raft that owns its threads. Each of these tells an `observer` of its
+progress. `first_sight` shows and saves a finding as soon as it is seen.
+
+`adapter_test` has the answer and the report of ``raft-ref adapter test``.
 """

@@ -1,6 +1,9 @@
 """`check`: all that ``raft-ref conform`` does between its options and its outputs.
 
-It builds the target, and the *base* of ``--against`` if there is one. A Raft with its own threads
+The *target* is the Raft under test, and the *base* is its build before the user's change. A *cause*
+is one presumed bug.
+
+It builds the target, and the base of ``--against`` if there is one. A Raft with its own threads
 goes to `threads`. Any other is *stepped* through its adapter: the adapter is tested, the *plan*
 (the fixed list of searches) runs, and known bugs are named. Last come the code that the runs have
 reached, and the location of each cause in the source.
@@ -84,7 +87,8 @@ def _check_stepped(
         measurement = Measurement(target, options, base, session)
         setup = base.compared_in(setup, session) if base else setup
         measured = replace(setup, adapter=replace(adapter, command=measurement.command))
-        locator, deadline = LocatingSchedule(setup, session, observer, base), options.deadline()
+        locator = LocatingSchedule(setup, session, observer, base)
+        deadline = options.deadline()
         result, subject = _run_plan(measured, options, session, observer, deadline, locator)
     except AdapterFailed as failed:
         if not options.keeps_servers and (size := declared_size(failed)):
@@ -131,7 +135,8 @@ def _run_plan(
                 subject.fixed_servers = setup.adapter.servers
             else:
                 subject.refuse_undeclared_size()
-            subject.known_bugs, subject.added = known_bugs, options.added
+            subject.known_bugs = known_bugs
+            subject.added = options.added
 
             def place_of_first(
                 found: PlanResult[ReplayedViolation], on_phase: Callable[[str], None]

@@ -1,8 +1,10 @@
 """Gives the causes that a check has found in a target the names of its known bugs.
 
-`with_names` matches the *signatures* of each cause (what is violated, under which conditions) with
-those on record, merges causes that are the same bug, and puts unknown causes first. Before the
-search, `bugs_to_pass_over` tells a quick check which bugs deserve less of its time.
+The *target* is the Raft under test, and a *cause* is one presumed bug with its findings. A shipped
+library or a project may list the bugs of its releases. `with_names` matches the *signatures* of
+each cause (what is violated, under which conditions) with those on record, merges causes that are
+the same bug, and puts unknown causes first. Before the search, `bugs_to_pass_over` tells a quick
+check which bugs deserve less of its time.
 
 A new bug can have the signature of a known one. So in a checkout, or in a release that was not
 tested, `BugNames` builds a release that has the bug and tries the finding on it: only if it shows

@@ -1,7 +1,9 @@
 """Gives the causes of an outcome the places in the target's source at which to look for them.
 
-The `Locator` finds them for either driver, and `with_locations` collects them one by one, so that
-those found before a timeout or an error are kept.
+The *target* is the Raft that ``raft-ref conform`` has checked, and a *cause* is one presumed bug.
+The `Locator` finds its places by comparing the code that its run executes with that of passing
+runs, and `with_locations` collects them one by one, so that those found before a timeout or an
+error are kept.
 
 `LocatingSchedule` decides when the findings of a stepped Raft are located. In a slow check, it
 takes the first before the search for consequences, which may use up the budget or the patience.

@@ -1,8 +1,8 @@
 """Measures which of a target's code the runs of a check reach.
 
-``--coverage`` asks for all reached lines, and ``--against`` for the changed lines that no run
-reaches. A `Measurement` is made before the search, which must start the target by its ``command``;
-`Measurement.finish` reads the result afterwards.
+The *target* is the Raft under test. ``--coverage`` asks for all reached lines, and ``--against``
+for the changed lines that no run reaches. A `Measurement` is made before the search, which must
+start the target by its ``command``; `Measurement.finish` reads the result afterwards.
 """
 
 from __future__ import annotations

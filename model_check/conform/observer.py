@@ -1,4 +1,8 @@
-"""The way in which a running check shows its progress, without knowing how that is displayed."""
+"""The way in which a running check shows its progress, without knowing how that is displayed.
+
+``raft-ref conform`` passes a `CheckObserver` to all its searches.
+`model_check.cli.progress.ShownProgress` is the subclass that prints.
+"""
 
 from __future__ import annotations
 

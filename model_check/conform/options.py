@@ -1,4 +1,9 @@
-"""The options of a check, apart from those that only choose its outputs."""
+"""The options of a check, apart from those that only choose its outputs.
+
+`model_check.cli.conform` fills in a `CheckOptions` from the command line, and
+`model_check.conform.check` takes it. The *target* is the Raft under test, and its *adapter* the
+program through which it is driven. The *plan* is the fixed list of searches.
+"""
 
 from __future__ import annotations
 

@@ -1,5 +1,8 @@
 """`CheckOutcome`: the result of checking a target, whichever driver has run it.
 
+The *target* is the Raft under test. A violation does not fail the check if the user's *baseline*
+lists it, or if the *base*, the build before a change, has it too.
+
 A *driver* runs the target: either *stepped*, one event at a time through an adapter, or free on its
 own threads. Only two things depend on it: the type of the violations, and the record of the `work`.
 `model_check.conform.stepped` and `model_check.conform.threads` define those.

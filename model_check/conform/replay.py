@@ -1,5 +1,8 @@
 """Checks a stepped Raft on the one run of a schedule.
 
+A *schedule* is a saved run, and a *stepped* Raft is one whose every step the checker chooses. This
+module does the work of ``raft-ref conform replay`` and ``raft-ref schedule``.
+
 A saved run may violate several things, and a plain replay ends at the first. `replay` aims at the
 violation that the schedule's heading names: it plays the run again with earlier violations ignored,
 or with a baseline, past those that it accepts. Harmless deviations from the rules are allowed as

@@ -1,7 +1,9 @@
 """Checks a stepped Raft by one search that the user has chosen, instead of the plan.
 
-`play` serves ``conform play``, and `explore` ``conform explore``. If a finding is only a known,
-harmless deviation from the paper, both allow that deviation and search again.
+A *stepped* Raft is one whose every step the checker chooses, and the *plan* is the fixed list of
+searches of the default check. `play` serves ``conform play``, and `explore` ``conform explore``. If
+a finding is only a known, harmless deviation from the paper, both allow that deviation and search
+again.
 """
 
 from __future__ import annotations

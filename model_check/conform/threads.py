@@ -335,7 +335,8 @@ class ThreadedCheck:
             is_covered = any(accepts(other, entry, search.unusual) for other in earlier)
             if group.exceeded or not is_covered:
                 added.append(NewEntry(entry, (f"For example: {group.finding.summary}.",)))
-        if (baseline := extend(added)) is None:
+        baseline = extend(added)
+        if baseline is None:
             return result
         if search.keep is None:  # the answer names none of these recordings
             for folder in {group.run.files["wire"].parent for group in groups}:

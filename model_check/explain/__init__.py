@@ -6,6 +6,11 @@
 give the caveats of an answer. `runs` and `pytest_file` write a run as a diagram or a test, and
 `report` has the shared parts of JSON reports. Nothing here decides a verdict.
 
+Smaller modules supply single sentences: `statements` those of rules and properties, `deviations`
+those of the allowed deviations, and `worst_cases` the harm of a rule that serves only liveness.
+`wording` has plain names for raft-ref's terms, `commands` the command that replays a finding, and
+`advice` what to do after a check has been stopped.
+
 All modules use these terms:
 
 - An *action* is an event, a delivery or a loss; those of a run are numbered from 1. A *moment* is

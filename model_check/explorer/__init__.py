@@ -13,6 +13,8 @@ happen next is a button of it. So the pages work without scripts, too.
 `schedules`   a schedule as a run
 `traces`      a trace as a run
 `wires`       recorded messages as a run
+`fallbacks`   allows the harmless deviations from the rules that a run needs
+`membership`  the changes of members that are offered, and why a leader refuses one
 `choices`     what can happen next at each server, and what cannot
 `inbox`       the messages to a server; those without an effect are folded
 `reasons`     why a server refuses or ignores something, with the rule that demands it

@@ -12,13 +12,14 @@ has the keys for failed steps.
 
 **Severity.** `consequence` ranks the consequences that runs can show, such as a lost entry, and
 `severity` sorts findings into a few classes. `grouping` joins the violations that have one presumed
-bug.
+bug. `lesser_consequences` and `visibility` recognize runs that show less harm than their property
+suggests.
 
 **Baselines.** A baseline is a user's list of the signatures of accepted findings (`baseline_file`).
 An entry *covers* each violation with the same rule and key that has at least the entry's
 conditions. Entries come from shortened runs, which have only the conditions that the bug needs. So
 a second bug that breaks the same rule is reported as soon as it occurs in a run that lacks such a
-condition.
+condition. `baseline_migration` and `replaced_keys` keep the baselines of 0.4.0 working.
 
 Two policies apply a baseline:
 
@@ -28,4 +29,8 @@ Two policies apply a baseline:
 
 Two things need no file of the user's: `base` is the comparison with an earlier build, and `known`
 marks the named bugs of a library's releases.
+
+**Other parts of a result.** A finding may have a `location` in the source, the library's
+`settings`, a broken one of its `promises`, or a `lasting_fault`. `availability` has the stalls that
+are no findings, and `controls` the runs which show that a check could have failed.
 """

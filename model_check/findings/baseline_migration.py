@@ -1,4 +1,9 @@
-"""The baselines of 0.4.0, whose entries name a finding by its English text instead of a key."""
+"""The baselines of 0.4.0, whose entries name a finding by its English text instead of a key.
+
+A *baseline* is the user's file of accepted findings. Today an entry names the way in which a rule
+is broken by a stable *key*. When `model_check.findings.baseline_file` reads an entry without one,
+this module finds the key for its text.
+"""
 
 from __future__ import annotations
 

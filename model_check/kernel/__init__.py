@@ -61,6 +61,8 @@ The modules, in the order in which to read them:
 - `counterexample`: replays runs, and `shortening`: leaves out the actions that they do not need;
 - `state_graph`: that engine's graph, for queries;
 - `engine`: the compiled engine, and `checkpoints`: the files from which it resumes;
+- `restarting`: begins anew if a search cannot resume;
+- `distributed`: the compiled engine on the machines of a Ray cluster;
 - `symbolic`: the engine that keeps what is in flight in decision diagrams, for FIFO links;
 - `means`: the engines behind one interface, and `option`: how its fields become options;
 - `graphs`: fair cycles and backward search, for liveness;

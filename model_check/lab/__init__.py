@@ -8,12 +8,13 @@ is the course's own test code.
 
 - `check`: the entry point, which chooses between virtual and real time.
 - `checkout`: finds the Raft, the packages that it imports, and what the course's tests demand.
-- `edits`: instruments the copy with calls of ``hook/``, using `go_source` to edit Go files.
+- `edits`: instruments the copy with calls of ``adapters/lab/hook/``, using `go_source` to edit Go
+  files.
 - `program`: builds the copy. ``virtual/`` joins the hook in virtual time. ``timeline/`` is a stub
   for a module that the course's tests import.
 - `runs`: makes all runs with `model_check.world.runner`, and decides the verdict.
 - `scripts`: describes the scenes and the control run.
 - `failures`: explains panics, deadlocks and failed tests.
 - `statuses`: reads replies that have a status in place of a success flag.
-- `report` and `reasons` hold the result. `answer` shows it briefly, and `text` in full.
+- `report` and `reasons` hold the result. `answer` puts it into words.
 """

@@ -17,6 +17,9 @@ tools. `values` infers the model, and `stores` has a faster search for just thes
 `initial_values` tries other initial values of the store before a history is reported, and `vacuity`
 says which faults a history could have shown. Nothing here knows of Raft.
 
+`decimals` reads numbers without rounding, `failed_writes` finds failed writes that a read may have
+seen, and `initial_text` has the sentences on initial values.
+
 `search` is the algorithm of Wing and Gong with Lowe's memoization. The search in `stores` places
 every operation as late as possible (Lowe 2017), and skips needless choices.
 """

@@ -19,7 +19,8 @@ order in which to read them:
 - `variations`: the further environments of the plain command;
 - `known`: the failures that are known from the literature and from outages, and their cures;
 - `mutants` and `step_bugs`: the bugs that cost liveness, and the rules that liveness needs;
-- `report` and `text`: the results as JSON, and for a terminal.
+- `answer` and `study_answers`: the results in words, with the phrases of `wording`;
+- `report`: the results as JSON.
 
 **Limits**, besides those on that page:
 

@@ -12,5 +12,5 @@ history for linearizability. The entry point is `runs.check_nodes`.
 - `cluster` is the event loop of one run.
 - `conventions` and `pairing` convert the log of a run into a wire.
 - `controls` alters the record of a run, to show that the checks could have failed.
-- `report`, `text` and `answer` present the verdict.
+- `answer` and `report` give the verdict in words, and as JSON.
 """

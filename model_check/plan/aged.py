@@ -1,5 +1,7 @@
 """A search for integer overflows: it follows the mutants' runs at very high terms and indexes.
 
+A *mutant* is the reference Raft with a planted bug, and has a recorded run that exposes the bug.
+
 A term or index that wraps or saturates makes a comparison fail, much like the bugs of the mutants.
 Random runs seldom meet a boundary and a rare order of events at once. So this search starts an
 *old* cluster, for example at term and index 2**32 - 2, and follows the recorded run of each mutant
@@ -59,10 +61,10 @@ class OldClusterSearch(ContinuingSearch[MessageT]):
         # This replaces the random runs of the base class, and ends once about `steps` are taken.
         # `strata`, the workloads of large random runs, do not apply here.
         for gap, (guide, bounds) in product(GAPS, self._guides):
-            if (
-                self.coverage.steps >= steps
-                or (servers := self._servers_near_boundary(bounds, gap)) is None
-            ):
+            if self.coverage.steps >= steps:
+                return
+            servers = self._servers_near_boundary(bounds, gap)
+            if servers is None:
                 return
             yield self._follow(guide, servers)
 

@@ -1,7 +1,8 @@
-"""Turns the findings of a check into entries for a baseline.
+"""Turns the findings of a check into entries for a baseline, for ``--update-baseline``.
 
-A later check does not fail on a violation that an entry covers. An entry is a signature, with
-comments for the reader.
+A *baseline* is the user's file of accepted findings: a later check does not fail on a violation
+that an entry covers. An entry is a *signature*, the violated rule with the conditions of its run,
+such as a restart. It also has comments for the reader.
 """
 
 from __future__ import annotations

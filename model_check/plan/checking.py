@@ -1,4 +1,10 @@
-"""Runs a whole plan: its searches on the chosen workers, then the searches for consequences."""
+"""Runs a whole plan: its searches on the chosen workers, then the searches for consequences.
+
+The *plan* is the fixed list of searches of ``check`` and ``conform``, and `check_by_plan` is the
+entry point of both. The *subject* is the Raft under test. The searches mostly find broken rules.
+Their findings are then grouped by presumed bug, and a further search for each bug looks for its
+worst *consequence*, such as a lost commit.
+"""
 
 from __future__ import annotations
 
@@ -28,7 +34,8 @@ from spec.monitor.fallbacks import fallbacks_for, with_conditional
 from spec.monitor.profiles import Profile
 
 MOST_WORKERS = 16
-"""By default. Each takes memory and a second to start, and `standard` has few searches."""
+"""The most workers that start by default. Each takes memory and a second to start, and the depth
+``standard`` has few searches."""
 LAST_SHARE = 0.2
 LAST_SECONDS = 30.0
 """The share of the remaining budget, and the most seconds, that the search for consequences leaves
@@ -101,7 +108,8 @@ def check_by_plan(
         )
         if not result.search_findings:
             return result
-        lead = f"found {located}; " if (located := locate(result, on_phase)) else ""
+        located = locate(result, on_phase)
+        lead = f"found {located}; " if located else ""
         stack.enter_context(deadline.sparing(min(LAST_SECONDS, LAST_SHARE * (deadline.left or 0))))
         analysed = partial(
             with_consequences,

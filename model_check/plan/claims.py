@@ -2,7 +2,8 @@
 
 The searches have a fixed order, but run on several workers and mostly meet the same bugs. Only the
 finding of the earliest search is reported, and shortening its run may cost as much as the search.
-So a search *claims* each label by creating an empty file, and later searches skip that label.
+So a search *claims* each *label*, the name of a kind of violation, by creating an empty file, and
+later searches skip that label.
 """
 
 from __future__ import annotations

@@ -1,7 +1,8 @@
 """Searches for the worst consequence of each bug that a check has found.
 
-The searches of the plan mostly find breaches. A user wants to know how many bugs there are, and
-whether each can lose data. So `with_consequences` takes these steps:
+The searches of a check mostly find *breaches*: steps that break one of Raft's rules for a single
+server. A user wants to know how many bugs there are, and whether each can lose data. So
+`with_consequences` takes these steps:
 
 - It blames each finding on rules, and groups the findings into causes, or presumed bugs.
 - For each cause, it runs a `ConsequenceSearch` for a run that violates a safety property. The
@@ -78,6 +79,7 @@ DIVERGENCE_DIVISOR = 5
 """Once two leaders of one term have committed different entries, a search goes on for its steps
 divided by this number, in case it finds the worse violation: a lost commit."""
 CUT_SHORT = "--depth quick skips it for a known bug"
+"""The reason that the user reads if a cause has had no search."""
 
 
 def with_consequences(
@@ -413,7 +415,8 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
                 if name == DIVERGENCE and TWO_LEADERS in waiting:
                     search.end_within(steps // DIVERGENCE_DIVISOR)
                 elif name in DATA_DAMAGE:
-                    if has_consequence := self._add_finding(run, searched_names):
+                    has_consequence = self._add_finding(run, searched_names)
+                    if has_consequence:
                         break
                     # The damage belongs to another bug, so the search goes on.
                     search.charged_steps += SHORTENING_STEPS

@@ -1,5 +1,9 @@
 """A core as the subject of ``raft-ref check``: the reference, a mutant, or the user's own core.
 
+A *core* is a Raft that is a pure Python step function, and the *subject* is the Raft under test.
+The *reference* is raft-ref's own core, and a *mutant* is that core with a function replaced. The
+*profile* is the set of deviations from the paper's rules that the check allows.
+
 `CoreSubject.search` runs one search in this process. An exploration goes to the model checker.
 Random runs go to a `GuidedSearchRunner`, and the model checker then replays each violating run
 (`_confirmed`).

@@ -1,5 +1,8 @@
 """Says how much a passed check means: which mutants the same searches would have found.
 
+A *mutant* is the reference Raft with a planted bug. The answer of a check cites this figure, as in
+"the same searches catch N of M bugs planted in the reference Raft".
+
 ``raft-ref mutants detection`` runs the searches on the harmful mutants (`measure`), and stores this
 *detection matrix* in the ``.ndjson`` files beside this module. The reference cannot simulate, so
 simulations count for no mutant.

@@ -1,5 +1,8 @@
 """Runs the searches of the plan, in this process or on workers.
 
+The *plan* is the fixed list of searches of ``check`` and ``conform``, and the *subject* is the Raft
+under test. A *label* names a kind of violation, such as the broken rule.
+
 `run_plan` takes one result after another from a `_Queue`, which keeps the workers busy with later
 searches. Each worker gets a copy of the subject, and returns it with what it has learnt, such as a
 newly allowed deviation. Results are taken in the order of the plan, whichever worker finishes
@@ -94,7 +97,8 @@ def run_plan(
         ):
             queue.compiler = compiler
             while len(so_far.results) < len(searches):
-                profile, result = subject.profile, queue.next_result(_labels_found(so_far))
+                profile = subject.profile
+                result = queue.next_result(_labels_found(so_far))
                 if not subject.profile.extends(profile) and not so_far.search_findings:
                     # This search has added a deviation to the profile. Earlier searches have not
                     # checked its side conditions, so they run again.
@@ -235,7 +239,8 @@ class _Queue(Generic[CounterexampleT]):
             raise WorkerLost(LOSS) from None
         result = None if pickled is None else self._received(pickled)
         if result is None or not all(is_known(label, known) for label in result.deferred):
-            first, result = result, self._run_here(search, known)
+            first = result
+            result = self._run_here(search, known)
             if first and self._deadline.ended:  # the repetition may not have got as far
                 labels = known.union(*(finding.labels for finding in result.findings))
                 missed = (finding for finding in first.findings if finding.is_new(labels))

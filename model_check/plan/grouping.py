@@ -1,5 +1,9 @@
 """Blames the findings of a stepped Raft on rules, by which `findings.grouping` groups them.
 
+A check should report each bug once, although several runs may show it in different ways. A *breach*
+is a step that breaks one of Raft's rules for a single server, and a *signature* is a violation's
+name with the conditions of its run. `BlamedViolations` takes these steps:
+
 1. List the breaches in a finding's run. Test which of them its end needs, by repeating the run with
    each repaired.
 2. Pick the rules to blame among those, unless other runs have shown the violation without them.
@@ -127,7 +131,8 @@ class BlamedViolations(Generic[CounterexampleT]):
         """Add a finding of a search for consequences, and return the causes that it involves."""
         for signature in reported.signatures.of_finding:
             self.cause_names.add(signature)
-        self.findings.append(finding := self._analyse(reported, is_found_by_search=False))
+        finding = self._analyse(reported, is_found_by_search=False)
+        self.findings.append(finding)
         return [
             cause
             for cause in self.causes(single_causes)

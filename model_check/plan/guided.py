@@ -1,13 +1,14 @@
 """Takes the random or played runs of one search, and turns their violations into findings.
 
 `GuidedSearchRunner.result` picks the search of `model_check.simulator` that takes the runs;
-`result_of` runs a given search. For each label, the search keeps its simplest run as the *witness*.
-Each witness is then shortened, and confirmed by an independent replay, which gives a
-`SearchFinding`.
+`result_of` runs a given search. For each *label*, or kind of violation, the search keeps its
+simplest run as the *witness*. Each witness is then shortened, and confirmed by an independent
+replay, which gives a `SearchFinding`.
 
-There are two exceptions. If a witness shows a harmless deviation, the subject allows it and the
-search ends at once, to be repeated under the new rules. If an earlier search on another worker has
-*claimed* a label, that search reports it, and this one only lists it as deferred.
+There are two exceptions. If a witness shows a harmless deviation, the *subject*, the Raft under
+test, allows it and the search ends at once, to be repeated under the new rules. If an earlier
+search on another worker has *claimed* a label, that search reports it, and this one only lists it
+as deferred.
 """
 
 from __future__ import annotations
@@ -124,7 +125,8 @@ class GuidedSearchRunner(Generic[CounterexampleT, MessageT]):
         """Run ``search`` and return its findings. The result is empty if the search enables an
         allowed deviation; the subject then repeats the search under the new rules."""
         try:
-            if self._search_until_deviation(search, goes_on=goes_on):
+            has_new_profile = self._search_until_deviation(search, goes_on=goes_on)
+            if has_new_profile:
                 return SearchResult(search=self._search)
             why = TOO_MANY if search.is_given_up else None
         except KeyboardInterrupt as interrupt:
@@ -146,7 +148,8 @@ class GuidedSearchRunner(Generic[CounterexampleT, MessageT]):
                 # A deviation may be allowed only without some features. On a Python core,
                 # shortening turns off the features that the run does not need.
                 finding = self._finding_of(run, shortens=subject.kind == "core")
-                if subject.takes_fallback(finding):
+                has_new_profile = subject.takes_fallback(finding)
+                if has_new_profile:
                     return True
                 if search.witnesses.get(run.label) is run:
                     self._kept.setdefault(run.label, finding)
@@ -168,7 +171,8 @@ class GuidedSearchRunner(Generic[CounterexampleT, MessageT]):
                 self._offered.add(kind)
                 # The moves are only listed here. Confirming the run takes them on a new process.
                 run = Run(old.servers)
-                run.moves, run.violated = [*old.moves], kind.violates
+                run.moves = [*old.moves]
+                run.violated = kind.violates
                 yield run
 
     def _add_witnesses(self, search: ContinuingSearch[MessageT]) -> None:

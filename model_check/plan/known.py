@@ -1,9 +1,11 @@
 """Saves the time that a check would spend on explaining a library's known bugs again.
 
-A search must still find the bug. `BugsOfRelease.stored_finding` then matches the signatures at the
-end of the run against the known bugs. If exactly one bug fits, its stored schedule is played up to
-the same violation, and replaces the run, which so needs no shortening. `BugsOfRelease.includes`
-recognizes a finished finding as known, so that its search for consequences can be skipped.
+A shipped library lists the bugs of its releases, each with a stored run. A search must still find
+the bug. `BugsOfRelease.stored_finding` then matches the *signatures* at the end of the run, its
+violations with their conditions, against the known bugs. If exactly one bug fits, its stored
+schedule is played up to the same violation, and replaces the run, which so needs no shortening.
+`BugsOfRelease.includes` recognizes a finished finding as known, so that its search for consequences
+can be skipped.
 
 In a checkout, a new bug may look like a known bug. So a violation counts as known there only if a
 release shows it in the same run, or in a variation of it.

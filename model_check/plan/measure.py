@@ -1,8 +1,10 @@
 """Measures which search of the plan is the first to find each harmful mutant, and in what time.
 
-A *cell* of the detection matrix is the result of one search on one mutant. The cells of the
-unchanged core give the times from which checks estimate their remaining time. So a measurement on
-Ray needs machines of one kind.
+A *mutant* is the reference Raft with a planted bug. ``raft-ref mutants detection`` stores these
+results as the *detection matrix*, from which a passed check says how many such bugs it would have
+found. A *cell* of the matrix is the result of one search on one mutant. The cells of the unchanged
+core give the times from which checks estimate their remaining time. So a measurement on Ray needs
+machines of one kind.
 """
 
 from __future__ import annotations
@@ -87,7 +89,8 @@ def _last_situation(finding: CheckResult | ReplayedViolation) -> Situation | Non
 
 def _processor_time() -> float:
     """The processor time of this process and its children, which varies little with the load."""
-    return sum(os.times()[:4])
+    times = os.times()
+    return times.user + times.system + times.children_user + times.children_system
 
 
 @contextmanager

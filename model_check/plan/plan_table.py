@@ -1,4 +1,9 @@
-"""The table of the searches in a plan, for ``raft-ref check rungs``."""
+"""The table of the searches in a plan, for ``raft-ref check rungs``.
+
+A *plan* is the fixed list of searches that ``check`` or ``conform`` runs. A row gives the least
+``--depth`` that includes a search, what it looks for, and its bounds. The last column counts the
+*mutants*, bugs planted in the reference Raft, that are found by the end of that search.
+"""
 
 from __future__ import annotations
 

@@ -1,7 +1,8 @@
 """The words on a plan that is still running.
 
-`describe_progress` gives the status line, and `describe_last_search` the line that ``--verbose``
-prints after each search.
+The *plan* is the fixed list of searches that ``check`` and ``conform`` run. `describe_progress`
+gives the status line, such as ``3 of 12 searches done, about 40 s left``, and
+`describe_last_search` the line that ``--verbose`` prints after each search.
 """
 
 from __future__ import annotations

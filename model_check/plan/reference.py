@@ -1,7 +1,8 @@
 """Finds gaps in the coverage of a check, by comparing it with a short search on the reference Raft.
 
-If the reference easily reaches a situation that the subject never did, the report lists that
-situation as untested.
+A *situation* is a class of steps, such as "a leader gets a vote request of a later term". If
+raft-ref's own Raft, the *reference*, easily reaches one that the Raft under test never did, the
+report lists that situation as untested.
 """
 
 from __future__ import annotations

@@ -1,4 +1,9 @@
-"""The result of one search, and the findings in it."""
+"""The result of one search, and the findings in it.
+
+``check`` and ``conform`` run a fixed list of searches of several kinds, and each returns a
+`SearchResult`. `model_check.plan.verdict` combines them. A finding may be accepted because the
+user's *baseline* lists it, or because the *base*, the build before a change, shows it too.
+"""
 
 from __future__ import annotations
 

@@ -1,7 +1,8 @@
 """The table of the plan's searches that take single runs, and so are not exhaustive.
 
-There are three servers unless the bounds say otherwise. The large runs have their own table, in
-`large`.
+The *plan* is the fixed list of searches that ``check`` and ``conform`` run. Each search has a name,
+the bugs that it looks for, and its cluster. There are three servers unless the bounds say
+otherwise. The large runs have their own table, in `large`.
 """
 
 from __future__ import annotations

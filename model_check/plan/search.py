@@ -1,7 +1,8 @@
 """The kinds of searches in a plan, with a type for each.
 
-These types only describe a search. `explorations`, `runs` and `large` list the searches, and `core`
-and `adapter.searches` run them.
+The *plan* is the fixed list of searches that ``check`` and ``conform`` run. These types only
+describe a search. `explorations`, `runs` and `large` list the searches, and `core` and
+`adapter.searches` run them.
 """
 
 from __future__ import annotations

@@ -1,7 +1,9 @@
 """Shorter plans, for a Raft that declares a ``quick_share``.
 
-`shortened` serves any project or adapter, and `trimmed` the shipped libraries. Both keep every
-search, and play all known runs and scripts, which find the most bugs for their time.
+The *plan* is the fixed list of searches of ``conform``. A slow Raft may ask for only a share of the
+usual random steps at ``--depth quick``. `shortened` serves any project or adapter, and `trimmed`
+the shipped libraries. Both keep every search, and play all known runs and scripts, which find the
+most bugs for their time.
 """
 
 from __future__ import annotations

@@ -113,7 +113,8 @@ class SpeculativeSearches(Generic[CounterexampleT]):
                 return
             search = self._waiting.pop()
             work = partial(_steps_if_fruitless, self._subject, search)
-            if future := submitted(work, self._deadline, workers):
+            future = submitted(work, self._deadline, workers)
+            if future:
                 self._begun[search] = future
             else:
                 self._workers = None

@@ -1,5 +1,9 @@
 """`Subject`, the base class of the Raft under test, which wraps each search in two loops.
 
+Its subclasses are a Python step function and a Raft behind an adapter. The *profile* is the set of
+deviations from the paper's rules that are allowed now. A *fallback* is a harmless deviation that is
+added to it when a run first shows it. A *label* names a kind of violation.
+
 The plan calls `Subject.complete`, which calls `run`, which calls the subclass's `search`:
 
 - `search` runs the search once, and may end at its first finding.

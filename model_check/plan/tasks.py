@@ -1,8 +1,10 @@
 """Runs independent tasks on the subject, in parallel where possible.
 
-A worker runs its task on a copy of the subject. The result counts only if the copy has learnt
-nothing that would affect other tasks, such as a newly allowed deviation from the rules. Otherwise
-this process repeats the task, as it does after any error. So no result depends on the workers.
+The *subject* is the object that stands for the Raft under test, and a task is work such as
+shortening a run. A worker runs its task on a copy of the subject. The result counts only if the
+copy has learnt nothing that would affect other tasks, such as a newly allowed deviation from the
+rules. Otherwise this process repeats the task, as it does after any error. So no result depends on
+the workers.
 """
 
 from __future__ import annotations

@@ -65,10 +65,8 @@ def with_further_causes(
         with deadline.phase("looking for further causes"):
             for position, finding in results_in_order(tasks, subject, deadline, workers):
                 # Shortening may have led to another clause, which has a finding by now.
-                causes, signatures = (
-                    _causes_in(result.search_findings),
-                    finding.signatures.of_finding,
-                )
+                causes = _causes_in(result.search_findings)
+                signatures = finding.signatures.of_finding
                 if not all(covering(causes, signature) for signature in signatures):
                     result = _with_finding(result, position, finding)
     except KeyboardInterrupt as interrupt:
@@ -114,7 +112,8 @@ def other_variants(
         if deadline.ended or tried[name] == MOST_ENTRIES or covering(known, variant.signature):
             continue
         tried[name] += 1
-        if (finding := result.subject.finding_of(variant, known, deadline)) is not None:
+        finding = result.subject.finding_of(variant, known, deadline)
+        if finding is not None:
             known += (signature.at_any_step for signature in finding.signatures.of_finding)
             yield finding
 

@@ -1,5 +1,8 @@
 """The combined result of the searches of a plan, and the verdict that follows from it.
 
+The *plan* is the fixed list of searches of ``check`` and ``conform``, and the *subject* is the Raft
+under test. A *control run* has staged damage, to show that the check can fail.
+
 `PlanResult` holds the result of each search, and derives three things from them: the total
 coverage, the time that the remaining searches would take, and the verdict (`outcome`). The time is
 each search's `estimated_seconds`, scaled by the *pace*: how much slower or faster than estimated

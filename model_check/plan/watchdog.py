@@ -1,8 +1,11 @@
 """Interrupts an endless loop in a user's core, and says where the loop is.
 
-Such a step would take all time and all memory. A timer samples the call stack, so that steps need
-no timing of their own. If the same call is on the stack in two samples that are `STEP_SECONDS`
-apart, the step is stuck.
+A *core* is a Raft that is a pure Python step function, which ``raft-ref check`` calls in its own
+process.
+
+A step that does not return would take all time and all memory. A timer samples the call stack, so
+that steps need no timing of their own. If the same call is on the stack in two samples that are
+`STEP_SECONDS` apart, the step is stuck.
 """
 
 from __future__ import annotations

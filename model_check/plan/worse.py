@@ -1,5 +1,6 @@
 """Looks briefly for a worse bug, if a check has stopped at a first finding that is not grave.
 
+A finding is *grave* if it damages data, lets servers disagree, crashes a server or stops progress.
 A harmless bug mostly shows in the first steps of every run, and so ends a check with
 ``--stop-at-first`` before a rarer, harmful bug can show. The searches here go on past each finding.
 """

@@ -4,5 +4,6 @@
 - `runs`: the stored run that shows the need for a rule;
 - `membership`: which variant of membership changes needs which rule;
 - `deviations`: whether the weaker rules of a profile are safe;
-- `report` and `text`: the results as JSON, and for a terminal.
+- `answer` and `report`: the results in words, and as JSON; `general_steps` tells their runs;
+- `tables`: the lists of the rules and of the profiles.
 """

@@ -20,10 +20,17 @@ The modules for a single run:
 - `run` holds the state of a run, `links` its network, and `servers` the interface to the
   implementation; `core` implements that interface for a core.
 - `run_checker` checks each step against all safety properties and per-server rules.
-- A `chooser` proposes the next moves. `stabilize` takes moves until the cluster is quiet, and
-  `goals` until a server is elected or an entry is replicated.
+- A `chooser` proposes the next moves; `choosers` has the strategies. `stabilize` takes moves until
+  the cluster is quiet, and `goals` until a server is elected or an entry is replicated.
 - `shorten` minimizes a run with a violation. Code that shares nothing with this package then
-  replays it.
+  replays it. It removes moves (`move_removal`, `removal_orders`), and tries a lower age
+  (`age_reduction`) and default settings (`settings_reduction`).
+- `request_record` has what clients have asked for, and `configurations` draws changes of members.
+- `situation_observer` classifies the possible moves, and `rarity` counts the classes.
+- `direction` and `polling` serve a Raft whose followers pull entries, and `kit_events` an adapter
+  made with `raft_ref.aio`.
+- `failures` limits the time lost to crashed servers. `controls` stages damage that a check must
+  notice.
 
 Three searches are built on these. `guided` looks for any violation. `healing` ends all faults, and
 checks that the cluster makes progress. `consequences` leads from a broken rule to a violated

@@ -51,14 +51,20 @@ class RunChecker:
         """Record the next step, and return the name of a property or rule that it violates, if any.
         ``states`` are the states of all servers after the step."""
         changes = changes_in(cast("RaftStep", step))
-        if changes and (name := self._violated_property(step, changes, states)):
-            return name
-        return next(iter(self._broken_rules(step) or self._broken_promises(step)), None)
+        if changes:
+            name = self._violated_property(step, changes, states)
+            if name:
+                return name
+        broken_rules = self._broken_rules(step)
+        if broken_rules:
+            return broken_rules[0]
+        return next(iter(self._broken_promises(step)), None)
 
     def newly_broken_promises(self, step: MonitoredStep) -> dict[str, LibraryPromise]:
         """The promises that the next step breaks, for a run that goes on. These promises are not
         checked again."""
-        if broken := self._broken_promises(step):
+        broken = self._broken_promises(step)
+        if broken:
             self._promises = self._promises.difference(broken)
         return broken
 
@@ -68,11 +74,12 @@ class RunChecker:
             return {}
         broken = (output.promise for output in broken_promises(step.outputs))
         checked = (promise for promise in broken if promise.label in self._promises)
-        return {
-            promise.label: promise
-            for promise in checked
-            if not self.baseline_monitor.accepts_promise(promise)
-        }
+        unaccepted = {}
+        for promise in checked:
+            is_accepted = self.baseline_monitor.accepts_promise(promise)
+            if not is_accepted:
+                unaccepted[promise.label] = promise
+        return unaccepted
 
     def wrong_answer(self, step: MonitoredStep) -> str | None:
         """Like `violated`, but check only the answers to clients. That property, `CLIENT_ANSWERS`,
@@ -86,11 +93,14 @@ class RunChecker:
         return CLIENT_ANSWERS if item.violation(memory) else None
 
     def _broken_rules(self, step: MonitoredStep) -> list[str]:
-        """The rules that the next step breaks in a way that the baseline does not accept."""
-        broken = self.rules.observe(step)
-        return [
-            rule.id for rule, how in broken if not self.baseline_monitor.accepts_breach(rule, how)
-        ]
+        """Record the next step, and return the rules that it breaks in a way that the baseline
+        does not accept."""
+        unaccepted = []
+        for rule, mismatch in self.rules.observe(step):
+            is_accepted = self.baseline_monitor.accepts_breach(rule, mismatch)
+            if not is_accepted:
+                unaccepted.append(rule.id)
+        return unaccepted
 
     def violated_properties(self, step: MonitoredStep, states: Sequence[NodeState]) -> list[str]:
         """The names of all properties that ``step`` violates, for a run that continues after a
@@ -113,7 +123,8 @@ class RunChecker:
     def _violated_property(
         self, taken: MonitoredStep, changes: Changes, states: Sequence[NodeState]
     ) -> str | None:
-        """The name of the first violated property, among those that ``changes`` can affect."""
+        """The name of the first violated property, among those that ``changes`` can affect.
+        The properties of the whole history remember the step."""
         step = cast("RaftStep", from_durable_state(taken))
         of_histories, of_steps, of_pairs = _affected_properties(self._properties, changes)
         for history in of_histories:

@@ -36,5 +36,7 @@ the adapter takes runs by itself, and only the surprising runs are replayed and 
 
 Read `setup`, then the packages `protocol`, `confirming`, `exploring` and `play`, whose docstrings
 give the order of their modules. `coverage` decides whether finding nothing means anything, and
-`describe` turns runs into text.
+`describe` turns runs into text. `describe_violation` and `state_changes` supply words for that.
+`message_rules` finds the rules that no message has tested. `self_test` tests an adapter, and
+`schedules` reads and writes runs as text.
 """

@@ -44,6 +44,9 @@ Read the modules in this order: `claims`, `steps`, `whole`, `native.lines`, `nat
 `cluster_properties`, `unshown_leaders`, `reads`, `state_machines`, `single_steps`,
 `property_checks`, `monitor`, `judge`, `fallbacks`.
 
+`verdict` has the result, and `milestones` says whether a trace shows enough for a pass. `answer`,
+with `describe`, and `report` give it in words and as JSON. `migration` upgrades an old header.
+
 **To add a format**, write a reader like `etcd`. Name it in `files`, and its default profile in
 `model_check.cli.trace`. A reader must never make a correct server look wrong. So give ``UNSET`` for
 a missing value, ``UnmodelledEvent`` for an event outside the rules, ``TraceError`` for an

@@ -39,6 +39,9 @@ The second pass, `all_checks`, replays the translated events:
 - `late_start` allows for messages that were sent before the recording began.
 - `hints` suggests why a run commits nothing.
 
-`controls` alters a recording, to show that the checks could have failed.
-`report`, `text` and `answer` present the verdict.
+`controls` alters a recording, to show that the checks could have failed. `answer` and `report` give
+the verdict in words, and as JSON. `quotes` puts a message into words, and `milestones` says whether
+a wire shows enough for a pass.
+
+`proxy` records the wire of an etcd cluster.
 """

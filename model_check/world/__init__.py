@@ -31,4 +31,7 @@ rare, and identify races; see `model_check.findings.races`.
 - `examples`: shortens and saves runs of the world. `replay` repeats one, and says if it still fits.
 - `evidence`: repeats a finding with probes, to locate it. `suspects` weights its steps.
 - `calm`: makes runs of the world without faults, to test the adapter and the reading of messages.
+- `scenes`: the seeds of the scripted runs. `controls`: runs with damage that the judges must
+  notice.
+- `accepted_losses`: tests whether the baseline explains a finding that follows a power loss.
 """

@@ -1,5 +1,8 @@
 """Tests by experiment whether a baseline explains a finding that follows a power loss.
 
+The *baseline* is the user's list of accepted findings. An entry may name the files that a simulated
+power loss is known to damage. `model_check.world.planning` calls this after each run.
+
 A Raft that does not sync its log loses data at almost every power loss, and that shows as almost
 any violation. So the order of events cannot tell this bug from a second one. The run is therefore
 made again as if the accepted bug were fixed: no crash loses the files that the baseline names. A

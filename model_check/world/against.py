@@ -1,9 +1,10 @@
 """Decides which findings in a Raft with threads are new against the base, an earlier build.
 
-After any change of timing, one seed gives the two builds different runs. So `FrequencyComparison`
-compares how often each *kind* of finding shows: a broken part of a rule, with or without an unusual
-condition before it. `add` collects the search's findings, `judge_all` decides, and `why_new`
-returns the result.
+With ``--against``, only what a change has caused fails the check. Each build has a *harness*, the
+program that makes one run of a cluster for a seed. After any change of timing, one seed gives the
+two builds different runs. So `FrequencyComparison` compares how often each *kind* of finding shows:
+a broken part of a rule, with or without an unusual condition before it. `add` collects the search's
+findings, `judge_all` decides, and `why_new` returns the result.
 
 The base first runs a sample of the search's seeds, and if necessary a few of the kind's own. If it
 shows the kind about as often, the kind is *old*, and does not fail the check. Otherwise both builds
@@ -190,7 +191,8 @@ class FrequencyComparison:
         return ""
 
     def _records(self, found: Signature) -> list[tuple[_Kind, _KindRecord]]:
-        kinds = self._aliases.get(own := self._kind_of(found), [own])
+        own = self._kind_of(found)
+        kinds = self._aliases.get(own, [own])
         return [(kind, self._kinds[kind]) for kind in kinds if kind in self._kinds]
 
     def end(self) -> None:

@@ -1,4 +1,13 @@
-"""Collects what the runs of a search show, and decides when to make no further run."""
+"""Collects what the random runs of a Raft with threads show, and decides when to make no more.
+
+`model_check.world.search` creates one `Batch` for a check. It counts the findings of each run in a
+`FindingTally`. With ``--against``, it also compares them with those of the *base*, the build before
+the user's change. Afterwards, `new_groups` has the findings to report.
+
+A run in which the cluster stalls takes many times as long as a usual one. So if a check has failed
+already and is slow, its remaining runs are *hasty*: they are cut if the cluster does not recover
+soon.
+"""
 
 from __future__ import annotations
 
@@ -96,7 +105,8 @@ class Batch:
                 for run in self._progress.track(runs, deadline, self._on_progress):
                     with interrupts_deferred():
                         run = self._take(run)
-                    if self._may_stop_after(run):
+                    may_stop = self._may_stop_after(run)
+                    if may_stop:
                         return
                 if self.comparison:
                     self.comparison.judge_all()
@@ -195,7 +205,8 @@ class Batch:
         if comparison:
             comparison.end()
             # Apart, or an undecided kind could become the example of a new kind's group.
-            (rest := copy(self.tally)).keep_only(comparison.why_undecided)
+            rest = copy(self.tally)
+            rest.keep_only(comparison.why_undecided)
             undecided = [replace(it, is_undecided=True) for it in rest.groups() if not it.exceeded]
             self.tally.keep_only(comparison.why_new)
         groups = self.tally.groups()

@@ -1,8 +1,11 @@
 """Makes runs without faults, which show how the reports and the messages of a Raft must be read.
 
-A violation that only the messages show in such a run is either a misread field or a gross bug.
-Reporting it could be a false positive. So the rule is set aside while the other judges look for the
-bug, and the check cannot pass until the user has settled the question.
+``raft-ref conform`` calls `calibrated` before the random runs of a Raft in the *world*, the Go
+program that simulates its cluster. It guesses the meaning of the fields of messages from their
+names. A violation that only the messages show in a run without faults is either a misread field or
+a gross bug. Reporting it could be a false positive. So the rule is set aside while the checks of
+answers and states look for the bug, and the check cannot pass until the user has settled the
+question.
 """
 
 from __future__ import annotations
@@ -27,6 +30,7 @@ from model_check.world.sources import STALE_READ, Crash, RunFinding
 from raft_ref.program.values import STATE_RAISES
 
 CALM_RUNS = 4
+"""The number of runs without faults."""
 _ANSWERS = CLIENT_ANSWERS, STALE_READ
 _CALL_OF_ADAPTER = "\nraftref/goroutines."
 

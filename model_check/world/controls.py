@@ -1,5 +1,10 @@
 """Makes the control runs of the world, and says which damage the judges have noticed.
 
+A pass means little unless the check could have failed. So before a pass, the *world*, the Go
+program that simulates the user's cluster, makes *control runs* with staged damage, such as servers
+that forget their files. The *judges*, which check a run's answers, states and messages, must notice
+it.
+
 The world's ``controls.go`` causes the damage. A judge counts only if it names the damage itself: a
 rule on restarts would notice lost files, but not a Raft that loses an entry in any other way.
 """
@@ -28,6 +33,7 @@ from model_check.world.sources import STALE_READ, RunFinding
 MOST_ATTEMPTS = 8
 """The most runs for one control. By chance, the same servers may lead the same terms twice."""
 _RENAMING = 1_000
+"""The offset by which the servers of each further run get other numbers."""
 _SIGNS = {
     Control.LOST_ENTRY: {"LeaderCompleteness", "StateMachineSafety", LOST_WRITE, STALE_READ},
     Control.FORGOTTEN_VOTE: {"ElectionSafety", "VOTE-ONCE", "RESTART-VOTE"},

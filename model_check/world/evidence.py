@@ -1,5 +1,9 @@
 """Gathers the `Evidence` by which the `Locator` finds a bug in a Raft with threads.
 
+The locator names the functions in which the user should look for a bug. The *world* is the Go
+program that simulates the user's cluster, and *probes* are added statements that record which
+blocks of code run. The *example* of a bug is the one run that is shown for it.
+
 A crash has its stack. A run of the world is also repeated on the build with probes, and the world
 notes the blocks of code that each step executes, which `suspects` weights. If
 the finding needs a fault of a disk, a further repetition reports the calls on files. Those

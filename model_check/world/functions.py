@@ -1,7 +1,9 @@
-"""Reads the names of the functions in a Go program.
+"""Reads the names of the functions in a compiled Go program, without running it.
 
-The key of a panic or of a blocked goroutine names a function. A change that renames, extracts or
-inlines that function must not make an old finding new.
+The check of a Go Raft with goroutines needs them twice. `has_snapshots` guesses whether the Raft
+may compact its log. `unshared_functions` serves ``--against``, which compares two builds. A panic
+or a blocked goroutine is identified by the function in which it occurs. A change that renames,
+extracts or inlines that function must not make an old finding new.
 """
 
 from __future__ import annotations

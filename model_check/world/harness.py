@@ -1,4 +1,10 @@
-"""`Harness`: the program that makes the runs, and how its records are to be checked."""
+"""`Harness`: the program that makes the runs, and how its records are to be checked.
+
+A Raft with its own threads cannot be fed single events. So a Go program runs a whole cluster of it
+under random faults, once for each seed. A shipped library has a harness of its own. A user's Raft
+runs in a general one, the *world*, which starts the user's *adapter* program as each server.
+`model_check.world.runs` turns a `Harness` into a process and its variables.
+"""
 
 from __future__ import annotations
 

@@ -1,8 +1,9 @@
 """The words of the two kits whose adapters the world runs.
 
-A Raft in Go has an adapter with a ``Config`` and a ``Raft``. A Linux program has a subclass of
-`raft_ref.program.Program`. The world and its judges serve both, so they give each `Advice` as a
-key, and the user's `Kit` words it:
+The *world* is the Go program that simulates a user's cluster, and a *kit* is the library on which
+the user writes the glue code for it, the *adapter*. A Raft in Go has an adapter with a ``Config``
+and a ``Raft``. A Linux program has a subclass of `raft_ref.program.Program`. The world and its
+judges serve both, so they give each `Advice` as a key, and the user's `Kit` words it:
 
 >>> GO_KIT.worded(Advice("set-spares")), PROGRAM_KIT.worded(Advice("set-spares"))
 ('set Config.Spares', 'set Program.spares')

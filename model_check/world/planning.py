@@ -1,4 +1,11 @@
-"""Describes a search of a Raft with threads, chooses its seeds, and makes their runs."""
+"""Describes a search of a Raft with threads, chooses its seeds, and makes their runs.
+
+Such a Raft is checked by many runs of a *harness*, a Go program that runs a whole cluster under the
+random faults of one seed. It is either a shipped library's own, or the *world*, which runs a user's
+Raft. High bits of a seed select special kinds of runs, so a seed alone repeats any run.
+`ThreadedSearch` has the settings of a check, and `model_check.world.batch` takes the runs from a
+`Runner`.
+"""
 
 from __future__ import annotations
 
@@ -193,7 +200,8 @@ def _planned_run(
     run = run_and_check(harness, seed, directory, unusual, options, manner)
     if patient := patient_seed(seed, run.findings):
         run.discard()
-        first, run = run, run_and_check(harness, patient, directory, unusual, options, manner)
+        first = run
+        run = run_and_check(harness, patient, directory, unusual, options, manner)
         if first.world and run.world:
             run = replace(run, world=replace(run.world, cost=first.world.cost + run.world.cost))
     return without_accepted_losses(run, baseline, harness, directory)

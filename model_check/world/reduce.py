@@ -1,5 +1,8 @@
 """Finds a run with fewer non-default settings for a group of findings.
 
+A shipped library with threads is checked by random runs, whose seeds also choose its settings.
+Similar violations form a *group*, and the user sees one of their runs, the *example*.
+
 Changing almost any setting changes the whole run, so a run cannot be shortened step by step.
 Instead, its kinds of faults are repeated with fresh random timing, with some settings at their
 defaults. A run that shows the same finding with the same consequence becomes the example. So the

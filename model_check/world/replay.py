@@ -1,8 +1,9 @@
 """Repeats a saved run, and tells whether it is still the same run.
 
-An edit of the Raft may change all that follows its first effect. That the finding is gone then
-proves nothing. So such a replay goes on with the same faults and other timings, and is inconclusive
-if none shows the finding.
+This is ``raft-ref conform replay`` for a Raft in the *world*, the Go program that simulates its
+cluster. An edit of the Raft may change all that follows its first effect. That the finding is gone
+then proves nothing. So such a replay goes on with the same faults and other timings, and is
+inconclusive if none shows the finding.
 """
 
 from __future__ import annotations
@@ -48,7 +49,8 @@ def replay_saved(saved: SavedRun, search: ThreadedSearch) -> tuple[ThreadedResul
         variations = 0
         with suppress(KeyboardInterrupt):
             while same_until is not None and not shown.findings and variations < VARIATIONS:
-                if saved.is_shown_by(other := play(variations + 1)):
+                other = play(variations + 1)
+                if saved.is_shown_by(other):
                     shown = other
                 variations += 1
         printed = shown.files["harness"].read_bytes()

@@ -1,5 +1,9 @@
 """Makes one run of a harness, and checks its records.
 
+A *harness* is a Go program that runs a whole cluster under the random faults of one seed. It is a
+shipped library's own, or the *world*, which runs a user's Raft. Its records are the *wire* of all
+messages, the clients' *history*, and its own *notes*.
+
 `run_and_check` collects findings from the wire, the harness's notes, the servers' steps, a crash,
 and the clients' history; for a run of the world, `world.judges` does. It tags each with the
 conditions that the run had met by then, and sorts them by time and line.

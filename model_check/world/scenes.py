@@ -1,7 +1,8 @@
 """The seeds of the world's scenes: the scripted runs in its ``scenes.go``.
 
-A scene is chosen by bits of the seed, so it is repeated, compared with a base and saved like any
-other run.
+The *world* is the Go program that simulates a user's cluster. Most of its runs are random, but the
+first of a check follow scripts, so that certain situations always occur. A scene is chosen by bits
+of the seed, so it is repeated, compared with a base and saved like any other run.
 """
 
 from __future__ import annotations
@@ -12,7 +13,9 @@ from model_check.world.sources import RunFinding
 
 _SHIFT = 56
 _MASK = 31
+"""The five bits of a seed from `_SHIFT` on are the number of its scene; 0 means a random run."""
 _PATIENT = 1 << 55
+"""The bit of a seed whose scene first waits for all voters to join; see `patient_seed`."""
 HASTY = 1 << 53
 """The bit of a seed whose run is cut if it does not recover soon; see the world's ``work.go``."""
 _OF_LASTING_FAULTS = "majority-", "minority"

@@ -1,5 +1,9 @@
 """Makes all runs of a Raft with threads, in parallel, and collects what they have found.
 
+Each run is one process of a *harness*, a Go program that runs a whole cluster under random faults.
+It is a shipped library's own, or the *world*, which runs a user's Raft. Similar violations form a
+*group*, whose *example* is its best run. The *base* is the build before the user's change.
+
 `search_runs` makes the runs, groups their findings, and drops the groups that the base has too. It
 then *reduces* each group: it looks for an example with fewer non-default settings. Last, it keeps
 the examples' files, and checks that each example can be shown again. An example

@@ -1,4 +1,11 @@
-"""Turns each record of a run into findings of one form, which keep their evidence."""
+"""Turns each record of a run into findings of one form, which keep their evidence.
+
+A Raft with threads runs in a *harness*, a Go program that simulates its cluster. A run leaves
+several records: the *wire* of all messages, the clients' *history*, the harness's own *notes*, and
+perhaps the output of a panic. Each has its own checker. The functions here turn their results into
+`RunFinding`, the one type that is counted, grouped and reported. The *target* is the Raft under
+test, and the *world* is the harness for a user's Raft.
+"""
 
 from __future__ import annotations
 

@@ -1,8 +1,9 @@
 """Checks the steps of single servers that a harness has recorded, by the rules of `spec`.
 
-The harness observes a server whenever the library calls it. All that the server does for one
-request is one step, and so is any other change between two observations. Its term, vote and log are
-those on its disk, so a reply that precedes its write breaks a rule on replies.
+The *harness* is the Go program that runs a cluster of hashicorp/raft under random faults. It
+observes a server whenever the library calls it. All that the server does for one request is one
+step, and so is any other change between two observations. Its term, vote and log are those on its
+disk, so a reply that precedes its write breaks a rule on replies.
 
 A request leaves on a thread of its own, some time after it was made. So a request for a vote obeys
 the rules if any earlier state of its sender allows it. A leader's requests may name entries that

@@ -1,5 +1,9 @@
 """Says which steps of a Raft with goroutines, and which effects in them, may have caused a finding.
 
+To locate a bug, its run is repeated with probes, which record the blocks of code that each step
+executes. `weighted_run` gives the steps near the violation the most weight. `model_check.locating`
+then ranks the functions that these steps have run.
+
 A *step* is a server's work until it is idle again. The violated rule has a topic, and the run's
 story may point to another: a log that a restart has changed, a snapshot, or an election.
 """

@@ -1,5 +1,8 @@
 """Counts the findings of many runs by their kind, and applies the baseline to them.
 
+The runs are the random runs of a Raft with threads, and the *baseline* is the user's list of
+accepted findings. A finding's *key* says in which way it breaks its rule.
+
 `FindingTally.add` files each finding of a run under the baseline entries that accept it, or else
 under its *kind*: its rule, its key, and the unusual conditions before it, such as a crash between
 two writes of a vote. Each kind keeps one example run.
@@ -274,7 +277,9 @@ class FindingTally:
         ):
             key = self._group_of(kind, groups)
             # In the world, experiments will tell which lost file each kind needs.
-            if (key := kind if group.run.world and isinstance(key, frozenset) else key) in groups:
+            if group.run.world and isinstance(key, frozenset):
+                key = kind
+            if key in groups:
                 also = groups[key].also
                 if key == kind.needs:
                     also |= {kind.violates}

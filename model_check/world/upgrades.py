@@ -1,8 +1,9 @@
 """Plans the runs with a rolling upgrade, and decides whether a finding needs both versions.
 
-In such a run, all servers start on the base, and the world restarts them one by one on the new
-code. The same run without the base's adapter, or by the base's harness, has the same restarts, but
-only one version.
+With ``--against``, the *base* is the build before the user's change. In such a run, all servers
+start on the base, and the *world*, the Go program that simulates the cluster, restarts them one by
+one on the new code. The same run without the base's adapter, or by the base's harness, has the same
+restarts, but only one version.
 """
 
 from __future__ import annotations
@@ -20,6 +21,8 @@ from model_check.world.runs import RunManner, varied
 from model_check.world.tally import SimilarViolations
 
 _ONE_IN = 4
+"""One in this many runs of a check is an upgrade."""
+
 ENOUGH_RUNS = 4
 MOST_TIMINGS = 40
 """The upgrades that must show a finding while neither version does alone, and the timings that are
@@ -71,9 +74,11 @@ def with_versions(
     try:
         for timing in range(MOST_TIMINGS):
             on_progress(f"trying each version alone: {timing} of at most {MOST_TIMINGS} timings")
-            if shows(replace(harness, base_adapter=()), timing):
+            new_code_shows = shows(replace(harness, base_adapter=()), timing)
+            if new_code_shows:
                 return replace(group, versions="it needs no upgrade: the new code alone shows it")
-            if shows(base.harness, timing):
+            base_shows = shows(base.harness, timing)
+            if base_shows:
                 words = f"it may be old: {base.name} alone shows it in a similar run"
                 return replace(group, versions=words, is_undecided=True)
             hits += bool(timing) and shows(harness, timing)

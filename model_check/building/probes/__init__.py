@@ -7,6 +7,7 @@ steps, many processes can share it, and a killed process loses nothing.
 
 `table` lists the probes of a build. In Go, ``go tool cover`` places them (`go`). In Rust and Java,
 they follow opening `braces`, or in a user's project begin all `basic_blocks`, so that they also
-give its coverage. In `python`, a trace function sets the bytes. The code that runs inside the
-adapter is `tracer`, or lies in ``adapters/probes/``.
+give its coverage. `bodies` says where a probe may stand in these two languages. In `python`, a
+trace function sets the bytes. The code that runs inside the adapter is `tracer`, or lies in
+``adapters/probes/``.
 """

@@ -1,4 +1,9 @@
-"""``raft-ref cluster add``, ``promote``, ``remove``, ``transfer`` and ``status``."""
+"""``raft-ref cluster add``, ``promote``, ``remove``, ``transfer`` and ``status``.
+
+These are an operator's commands for a running cluster of raft-ref's own Raft. Each finds the
+cluster by ``--config`` or ``--dir``, and asks it through `raft_ref.cluster.io.admin.Admin`. That
+needs an optional extra, so it is imported only when a command runs.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""The errors that keep a cluster from running, as errors of the command line."""
+"""The errors that keep a cluster from running, as errors of the command line.
+
+Each ``raft-ref cluster`` command runs inside `complaining`. A bad setting, a refused request or a
+missing optional dependency then becomes one line and exit code 2, instead of a traceback.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""``raft-ref cluster add`` with ``--dir`` and with ``--wait``."""
+"""The parts of ``raft-ref cluster add`` beyond its request to the leader.
+
+With ``--dir``, the cluster is that of ``raft-ref cluster run`` on this machine. `add_locally` then
+picks a number and an address, and writes the settings from which that command starts the server.
+With ``--wait``, `await_vote` waits until the new learner has caught up and is a voter.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""``raft-ref cluster simulate``: many checked runs with a simulated clock, network and disk."""
+"""``raft-ref cluster simulate``: many checked runs with a simulated clock, network and disk.
+
+The servers are those of raft-ref's live cluster. `model_check.cli.cluster.commands` has the
+options, and `model_check.cluster.simulated` makes and checks the runs. This module shows the
+progress, keeps the files of a violating run, and gives the answer.
+"""
 
 from __future__ import annotations
 

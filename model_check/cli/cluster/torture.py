@@ -1,4 +1,9 @@
-"""``raft-ref cluster torture``: a live cluster under all kinds of faults, then judged."""
+"""``raft-ref cluster torture``: a live cluster under all kinds of faults, then judged.
+
+`raft_ref.cluster.torture` runs real server processes, with clients and faults. This module shows
+their state meanwhile, has `model_check.cluster.tortured` check the result, and gives the answer. It
+keeps the cluster's directory unless all checks hold.
+"""
 
 from __future__ import annotations
 

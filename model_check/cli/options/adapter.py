@@ -1,4 +1,9 @@
-"""The options of the commands that start an adapter."""
+"""The options of the commands that start an adapter.
+
+An *adapter* is the program through which the checker drives a user's Raft. `AdapterOptions` adds
+``--option`` and ``--step-timeout`` to the options that choose the Raft, and builds its adapter. The
+*project file* is the user's ``raft-ref.toml``.
+"""
 
 from __future__ import annotations
 

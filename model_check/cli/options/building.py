@@ -1,4 +1,8 @@
-"""Shows the progress of a command's builds, and keeps their time out of its budget."""
+"""Shows the progress of a command's builds, and keeps their time out of its budget.
+
+A command may have to compile an adapter before its check. A `BuildSession` owns such builds, and
+`build_session` returns the one session of the running command.
+"""
 
 from __future__ import annotations
 

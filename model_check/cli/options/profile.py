@@ -1,4 +1,9 @@
-"""The value of ``--profile``: a built-in profile, or a file of deviations."""
+"""The value of ``--profile``: a built-in profile, or a file of deviations.
+
+A *profile* lists the deviations from the paper's rules that a check allows. A user's own deviations
+may be used only after ``raft-ref rules sufficient`` has explored their safety, which it records in
+a *lock* file beside them.
+"""
 
 from __future__ import annotations
 

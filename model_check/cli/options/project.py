@@ -108,7 +108,8 @@ def use_project_file(context: click.Context, parsed: Mapping[str, Any]) -> None:
     except TargetError as error:
         raise click.ClickException(str(error)) from None
     use.file = str(project) if use.project or use.defaults or use.options else ""
-    context.meta[__name__], context.default_map = use, dict(use.defaults)
+    context.meta[__name__] = use
+    context.default_map = dict(use.defaults)
 
 
 def _values(project: Project) -> dict[str, Any]:

@@ -1,4 +1,8 @@
-"""The options that say how to explore."""
+"""The options that choose how ``check`` and ``conform explore`` search the states of a cluster.
+
+Breadth-first search is exhaustive. A *beam search* follows only some states at each depth, so it
+goes deeper, but may miss a bug. `Means` has the other settings of the search engine.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""The option with which a user accepts a pass that has not tested a main property."""
+"""The option with which a user accepts a pass that has not tested a main property.
+
+A check without findings is inconclusive if its runs never gave a property a chance to fail, for
+example since no second leader was elected (`model_check.adequacy`). ``--allow-untested`` names the
+properties for which the user does not demand that.
+"""
 
 from __future__ import annotations
 

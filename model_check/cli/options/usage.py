@@ -1,4 +1,8 @@
-"""Which options a command line gives, and refusing those that make no sense in it."""
+"""Which options a command line gives, and refusing those that make no sense in it.
+
+Click cannot say that one option needs or excludes another. So commands write, for example,
+``refuse(given("width"), "needs --search beam")``, which does nothing unless ``--width`` was given.
+"""
 
 from __future__ import annotations
 

@@ -1,6 +1,8 @@
 """The `Answer` of ``raft-ref adapter test``: the faults of the adapter, and how many mutants could
 be seen through the fields and events that it provides.
 
+An *adapter* is the program through which the checker drives a user's Raft.
+
 After the verdict, the answer has a row for each check of the adapter up to the first that
 failed, and says what the adapter *lacks*. The mutants, typical bugs of Raft, serve as a measure for
 that: each missing field or event is listed with the number of them that it would hide.

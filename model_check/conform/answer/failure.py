@@ -1,4 +1,9 @@
-"""The answer on an adapter that has broken the protocol, which says nothing about its Raft."""
+"""The answer on an adapter that has broken the protocol, which says nothing about its Raft.
+
+An *adapter* is the program through which ``raft-ref conform`` drives a user's Raft. It fails if it
+exits, sends a malformed reply, or answers the same requests in different ways. The answer quotes
+the last exchange. For nondeterminism, it also has a run that shows it again.
+"""
 
 from __future__ import annotations
 

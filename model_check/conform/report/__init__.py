@@ -1,5 +1,8 @@
 """The JSON report on the outcome of a check. Each kind of search has a module with its schema.
 
+`plan`, `single_search` and `replay` are about a stepped Raft, `threads` about a Raft with threads,
+and `failure` about an adapter that has failed. `parts` has what several of them share.
+
 The docstrings of the classes and their fields become the descriptions in the JSON schemas.
 """
 

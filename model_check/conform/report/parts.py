@@ -1,4 +1,9 @@
-"""The fields and parts that several JSON reports of ``raft-ref conform`` have."""
+"""The fields and parts that several JSON reports of ``raft-ref conform`` have.
+
+The docstrings of the classes and their fields become the descriptions in the JSON schemas. A
+*schedule* is a saved run, the *baseline* is the user's list of accepted findings, and the *base* is
+the build before a change.
+"""
 
 from __future__ import annotations
 

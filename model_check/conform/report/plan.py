@@ -1,4 +1,9 @@
-"""The JSON report on the plan of ``raft-ref conform``, for a stepped Raft."""
+"""The JSON report on the plan of ``raft-ref conform``, for a stepped Raft.
+
+The *plan* is the fixed list of searches of the default check, and a *stepped* Raft is one whose
+every step the checker chooses. The report extends what `model_check.plan.report` has for ``check``
+and ``conform`` alike. The docstrings of its classes and fields go into the JSON schema.
+"""
 
 from __future__ import annotations
 

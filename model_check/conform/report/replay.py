@@ -1,4 +1,8 @@
-"""The JSON reports on a single run: how far it got, and what it violated."""
+"""The JSON reports of ``conform replay`` and ``schedule``, which play one saved run.
+
+They say how far the run got, and what it violated. `ScheduleReport` is for a run that was saved as
+JSON, and `PlayedScheduleReport` for one in the text format, whose lines may state expectations.
+"""
 
 from __future__ import annotations
 

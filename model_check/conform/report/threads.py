@@ -1,4 +1,9 @@
-"""The JSON report on a Raft with threads."""
+"""The JSON report of ``raft-ref conform`` on a Raft that owns its threads.
+
+Such a Raft is checked by many random runs of a simulated cluster. The report has a `ThreadedCause`
+for each presumed bug, with the one run that shows it best. The docstrings of the classes and their
+fields become the descriptions in the JSON schema.
+"""
 
 from __future__ import annotations
 

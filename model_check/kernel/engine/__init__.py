@@ -53,5 +53,8 @@ To read the code, begin with `layout`. Then follow the search from the outside i
 successors), `storage`, `insertion` and `packing` (the state store). The tables are built by
 `tables`, `derived`, `derived_images`, `component_steps` and `base_columns`, from the numbers in
 `values`, `steps` and `property_tables`. `ancestors` and `runs` reconstruct counterexamples.
-`compiled`, `intrinsics`, `prepared` and `compiling` deal with the compiler.
+`compiled`, `intrinsics`, `prepared` and `compiling` deal with the compiler. `arrays`, `buffers` and
+`growing` allocate memory, and `position` says how far a search has come. `beam` expands only some
+states of a level, `global_properties` checks the properties that need a whole state, and
+`first_uses` finds the first state that enables each local step.
 """

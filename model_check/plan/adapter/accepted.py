@@ -1,5 +1,9 @@
 """Decides which parts of a finding are accepted: in the baseline, or shown by the base too.
 
+``raft-ref conform`` does not report a violation that the user has listed in the *baseline*, a file
+of known findings. Nor does it report an *old* one, which the *base*, the build before the user's
+change, has too. A *breach* is a step that breaks one of Raft's rules.
+
 A run may break several rules before its final violation, and `with_accepted_breaches` checks each
 breach by itself. For example, if a run breaks an accepted rule and later a new one, the finding
 names the new rule.

@@ -1,4 +1,11 @@
-"""Derives what to check from an adapter's declarations and from its self-test."""
+"""Derives what ``raft-ref conform`` checks from an adapter's declarations and from its self-test.
+
+An *adapter* is the program through which the checker steps a user's Raft. Its first reply declares
+the Raft's features, and the events and state fields that it provides. A brief *self-test* shows
+which fields it hides. From these, `DeclaredSubject` chooses the searches of the check, and the
+events and features that must have an effect before the check may pass. Its subclass
+`model_check.plan.adapter.subject.AdapterSubject` runs the searches.
+"""
 
 from __future__ import annotations
 
@@ -49,7 +56,8 @@ class DeclaredSubject(Subject[ReplayedViolation]):
     def __post_init__(self) -> None:
         self.profile = self.given.profile
         self.network = self.given.space.network
-        self.baseline, self.base = self.given.baseline, self.given.base
+        self.baseline = self.given.baseline
+        self.base = self.given.base
         self._has_disk = "disk" not in self.tested.hidden
         self.features = self.given.features.union([ASYNC_DISK] if self._has_disk else [])
         self.simulates = can_simulate(self.init, self.given.space)

@@ -112,7 +112,8 @@ class _Trials:
     feature promises nothing otherwise."""
 
     def __init__(self, servers: AdapterServers, seed: str) -> None:
-        self._servers, self._chance = servers, Random(seed)  # noqa: S311 - no secret
+        self._servers = servers
+        self._chance = Random(seed)  # noqa: S311 - no secret
         self._free = free_settings(
             servers.reader.init.settings, dict(servers.given.adapter.options)
         )

@@ -1,4 +1,9 @@
-"""Plays the schedules of one search, and collects their violations."""
+"""Plays prepared runs on a user's Raft, as one search of ``raft-ref conform``.
+
+The runs, or *schedules*, are those that expose the bugs planted in the reference Raft, or generated
+ones. `PlayedSearch` only supplies them. Its base class keeps a *witness*, the simplest run so far,
+for each kind of violation. `model_check.plan.adapter.searches` creates it.
+"""
 
 from __future__ import annotations
 

@@ -1,5 +1,7 @@
 """Converts the results of `model_check.stepped` to the plan's types.
 
+``raft-ref conform`` runs a *plan*, a fixed list of searches, and needs their results in one form.
+
 A `Campaign` (played schedules) or a `Conformance` (an exploration) becomes a `SearchResult`, and
 each `ReplayedViolation` a `SearchFinding`.
 """

@@ -1,5 +1,9 @@
 """Runs one search of any kind on an implementation behind an adapter.
 
+An *adapter* is the program through which ``raft-ref conform`` steps a user's Raft. It reports a
+*fingerprint*, a digest of a server's state, after each step. A brief *self-test* of the adapter
+precedes the searches.
+
 `AdapterSearches.search` adjusts the cluster and the bounds to what the adapter supports, and
 dispatches on the kind: lasting faults, random runs, played schedules or an exploration. If the
 adapter cannot start the search's cluster, random runs fall back to the cluster of the self-test,
@@ -203,7 +207,8 @@ class AdapterSearches:
             servers = AdapterServers(setup, shortcuts=shortcuts)
         except AdapterFailed:
             remark = f"{usual.adapter.servers} servers, since the adapter does not start otherwise"
-            servers = AdapterServers(setup := usual, shortcuts=shortcuts)
+            setup = usual
+            servers = AdapterServers(setup, shortcuts=shortcuts)
         return servers, setup, remark
 
     def _take_random_runs(

@@ -1,4 +1,10 @@
-"""Derives the setup of a search, or of a replay, from the setup that the user has given."""
+"""Derives the setup of a search, or of a replay, from the setup that the user has given.
+
+An `AdapterSetup` says how to start the *adapter*, the program through which ``raft-ref conform``
+steps a user's Raft, and what to check. Each search of a check has its own cluster size and bounds
+(`setup_for`). A violating run is repeated on servers that start exactly as its own did
+(`setup_like`).
+"""
 
 from __future__ import annotations
 

@@ -1,5 +1,9 @@
 """An implementation behind an adapter as the subject of ``raft-ref conform``.
 
+The *subject* is the Raft under test, and its *adapter* the program through which the checker steps
+it. A *fallback* is a harmless deviation from Raft's rules, which is allowed once a run shows it.
+The *baseline* is the user's list of accepted findings, and the *base* the build before a change.
+
 `adapter_subject` runs the adapter's self-test, and yields an `AdapterSubject`. Its `search` hands
 each search to `AdapterSearches`. The rest of the class has three jobs:
 
@@ -290,7 +294,8 @@ class AdapterSubject(DeclaredSubject):
 
     def show_early(self, confirm: Callable[[], SearchFinding[ReplayedViolation]]) -> None:
         """Give the first violation to `on_sight`. Each further one would cost a new process."""
-        on_sight, self.on_sight = self.on_sight, None
+        on_sight = self.on_sight
+        self.on_sight = None
         if on_sight:
             on_sight(self.setup, confirm())
 

@@ -1,4 +1,9 @@
-"""The `Answer` of ``raft-ref check`` when it runs the plan on a core."""
+"""The `Answer` of ``raft-ref check`` when it runs the plan on a core.
+
+A *core* is a Raft that is a pure Python step function. Without bounds, ``check`` runs the *plan*, a
+fixed list of searches, on it. `core_plan_answer` turns the result into the value from which the
+text, JUnit and the page are written. It has a *cause* for each presumed bug.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""The work of a plan in figures: the rows of its answer that ``--verbose`` and the page show."""
+"""The work of a plan in figures: the rows of its answer that ``--verbose`` and the page show.
+
+The *plan* is the fixed list of searches that ``check`` and ``conform`` run. Each row is a label and
+a text, such as ``guided`` and ``52,000 steps in 310 runs, with the seed 0``. A row whose text is
+empty does not apply to this check.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""The notes and warnings that a user should read before relying on the verdict of a plan."""
+"""The notes and warnings that a user should read before relying on the verdict of a plan.
+
+The *plan* is the fixed list of searches that ``check`` and ``conform`` run. Most notes concern its
+*profile*: the deviations from the paper's rules that are allowed since they are known to be safe.
+They say which were allowed, and whether one is part of a harmful run after all.
+"""
 
 from __future__ import annotations
 

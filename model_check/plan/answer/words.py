@@ -1,4 +1,9 @@
-"""The headline, the caveats and the advice on the result of a plan, and its cases for JUnit."""
+"""The headline, the caveats and the advice on the result of a plan, and its cases for JUnit.
+
+The *plan* is the fixed list of searches that ``check`` and ``conform`` run. Both commands build
+their answers from these functions. A *caveat* is a row that weakens the verdict, such as a search
+that was cut short. A *cause* is one presumed bug, with its findings.
+"""
 
 from __future__ import annotations
 

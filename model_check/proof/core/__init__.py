@@ -33,8 +33,9 @@ None of the rest is trusted for a proof:
 - `refutation` turns a failed goal into a run: `models` finds a concrete state and event, as usual
   as `wishes` can make them; `history` leads a new server there; and `replay` runs the real step
   under the real monitor, with `monitor_methods`. Where that fails, `random_runs` tries small
-  clusters, and `backlogs` a disk that stalls.
+  clusters of `monitored_servers`, and `backlogs` a disk that stalls.
 - `paths` lists every path of the cases in `path_questions`, `witnesses` finds inputs that take it,
   and `vectors` writes these as test vectors.
-- `report` and `text` give the results as JSON, and for a terminal.
+- `answer` and `paths_answer` give the results in words, with the `source_lines` that they quote,
+  and `report` as JSON. `scripts` writes a counterexample as Python.
 """

@@ -10,7 +10,8 @@ Terms, and what solvers are told about them:
 
 - `terms` has integers and truth values, and `binders` the terms that range over a collection.
 - `evaluation` gives a term its value for concrete inputs. That is the definition of each operator.
-- `laws` replaces binders by facts without quantifiers, which `smtlib` writes for solvers.
+- `laws` replaces binders by facts without quantifiers, which `smtlib` writes for solvers. `regions`
+  has the law that relates several sums over servers.
 - `unrolling` writes binders out for small inputs, to find examples.
 
 Values, and pure operations on them:

@@ -10,6 +10,9 @@ They need the extra ``strategies``. Most strategies take the `Config` of a serve
 
 For runs of a whole cluster, see `model_check.step_machine`.
 
+`states` draws configurations, logs and states, `steps` the inputs and outputs of a step, and
+`members` the members of a cluster.
+
 Terms, indexes and lengths are small, so that values are often equal, in conflict, or one apart: the
 cases that Raft's rules are about. ``max_term`` and ``max_length`` set other limits. Server numbers
 include 0, which is falsy in Python. No strategy uses filters. All shrink to followers, short logs

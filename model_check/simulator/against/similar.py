@@ -1,5 +1,9 @@
 """Searches for a violation in other runs of the base, after a replay there has not shown it.
 
+With ``--against``, a check reports only the violations that a change has caused. The *base* is the
+build before the change, and a violation that it shows too is *old*. An `Occurrence` is a violation
+on the changed build, with the moves that led to it.
+
 `SimilarRuns.evidence` is the entry point. The violation is old as soon as the base shows it in one
 of these steps, and otherwise new:
 
@@ -107,8 +111,11 @@ class SimilarRuns:
         occurrence = replay.occurrence
         if self._is_found_near(replay, NEARBY_STEPS if replay.is_literal else FIRST_STEPS):
             return "similar run"
-        if is_unexpected and replay.is_literal and self._is_new_when_short(occurrence):
-            return None
+        if is_unexpected and replay.is_literal:
+            new_run = self._shortened_if_new(occurrence)
+            if new_run is not None:
+                self.new_runs.setdefault(new_run[0].label, new_run)
+                return None
         effect = None if replay.is_literal else self._effect_of(occurrence)
         earlier = self._repetitions.setdefault(effect, Counter())
         alike = [old for old in earlier if old.covers(occurrence.signature)]
@@ -140,22 +147,22 @@ class SimilarRuns:
         self.new_runs.setdefault(run.label, (run, is_minimal))
         return None
 
-    def _is_new_when_short(self, occurrence: Occurrence) -> bool:
-        """Shorten the run without the base, and return whether the result is new. That saves a
-        replay for each removed piece. An old result proves nothing: it may show another bug."""
+    def _shortened_if_new(self, occurrence: Occurrence) -> tuple[Run[Any], bool] | None:
+        """Shorten the run without the base, which saves a replay for each removed piece. If the
+        result is new, return it, and whether it is minimal. An old result proves nothing: it may
+        show another bug."""
         self._is_suspended = True
         self._sought = kind_of(occurrence.signature)
         try:
             if (run := self._repeated(occurrence)) is None:
-                return False
+                return None
             run, is_minimal = shortened_within(run, self._deadline)
         finally:
             self._is_suspended = False
             self._sought = None
         if (short := _last_new_in(run)) is None or self._evidence_when_short(short):
-            return False
-        self.new_runs.setdefault(run.label, (run, is_minimal))
-        return True
+            return None
+        return run, is_minimal
 
     def _shortened_whole(self, occurrence: Occurrence) -> tuple[Run[Any], bool] | None:
         """Shorten the run to ``occurrence``, removing earlier violations that the base shows only
@@ -166,10 +173,11 @@ class SimilarRuns:
         """
         self._sought = replace(kind_of(occurrence.signature), step=_event_of(occurrence))
         try:
-            for self._varies_all in False, True:
+            for varies_all in False, True:
+                self._varies_all = varies_all
                 run = self._repeated(occurrence)
                 if run is not None and len(run.moves) >= len(occurrence.moves):
-                    return shortened_within(run, self._deadline, is_hasty=self._varies_all)
+                    return shortened_within(run, self._deadline, is_hasty=varies_all)
             return None
         finally:
             self._sought = None

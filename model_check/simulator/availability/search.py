@@ -142,7 +142,10 @@ class LastingFaultSearch(Generic[MessageT]):
             return
         if base := run.checker.baseline_monitor.base:
             base.is_thorough = True
-        if not (is_known(run.label, run.servers.setup.ignored) or run.is_accepted()):
+        if is_known(run.label, run.servers.setup.ignored):
+            return
+        is_accepted = run.is_accepted()
+        if not is_accepted:
             self._seen.add(run.label)
             yield run
 
@@ -167,8 +170,11 @@ class LastingFaultSearch(Generic[MessageT]):
             return
         nodes = whole.run.nodes
         alone = scenario._replace(fault=isolating(scenario.fault.healthy(nodes), nodes))
-        without_fault = self._stall_of_majority(servers, alone)
+        # Once the healthy servers have stalled by themselves, the wait for that is shorter.
+        timeouts = TIMEOUTS if MAJORITY_STALLS in self._seen else LONG_TIMEOUTS
+        without_fault = self._try(servers, alone, timeouts).stall
         if without_fault:
+            self._seen.add(MAJORITY_STALLS)
             # The fault is not to blame. Without real ticks, the scheduled timers may be, and
             # fault-free phases decide that more carefully.
             if TICK not in servers.custom_events:
@@ -177,8 +183,11 @@ class LastingFaultSearch(Generic[MessageT]):
             if {*alone.fault.cut} != {*scenario.fault.cut}:
                 yield from self._examined(servers, alone, without_fault)
                 return
-        recovers_late = verdict == "violation" and self._recovers_late(servers, scenario)
-        if recovers_late:
+        # A violation counts only if the stall outlasts a longer wait.
+        longer = self._try(servers, scenario, LONG_TIMEOUTS) if verdict == "violation" else None
+        if longer is not None and _survives(longer):
+            self.steps += longer.steps
+            self.survived[scenario.fault.kind] += 1
             return
         self._seen.add((whole.stall.symptom, verdict))
         if self._base and is_old:
@@ -186,24 +195,6 @@ class LastingFaultSearch(Generic[MessageT]):
             self._base.old[kind_of(signature), "similar run"] += 1
         else:
             yield whole.run if is_new else self._simplified(whole.run, scenario)
-
-    def _stall_of_majority(self, servers: Servers[MessageT], alone: Scenario) -> Stall | None:
-        """Return the stall of the scenario in which the healthy servers are ``alone``, if any. Once
-        such a stall has been seen, the wait is shorter."""
-        timeouts = TIMEOUTS if MAJORITY_STALLS in self._seen else LONG_TIMEOUTS
-        stall = self._try(servers, alone, timeouts).stall
-        if stall:
-            self._seen.add(MAJORITY_STALLS)
-        return stall
-
-    def _recovers_late(self, servers: Servers[MessageT], scenario: Scenario) -> bool:
-        """Return whether a stall ends within `LONG_TIMEOUTS`, and count it as survived if so."""
-        longer = self._try(servers, scenario, LONG_TIMEOUTS)
-        recovers = _survives(longer)
-        if recovers:
-            self.steps += longer.steps
-            self.survived[scenario.fault.kind] += 1
-        return recovers
 
     def _is_new(
         self, base: BaseComparison, servers: Servers[MessageT], scenario: Scenario, stall: Stall

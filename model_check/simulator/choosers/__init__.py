@@ -9,6 +9,7 @@
 - `scripted` performs scripts of `actions`; `loads` has the scripts that make runs large, and
   `rivals` a script of contested elections.
 - `scenes` has the parts of the scenes in `clients`, which put answers at risk, and in `disks`,
-  which aim faults at storage operations.
+  which aim faults at storage operations. `guarantees` has the scenes that test Raft's own
+  guarantees.
 - `phases` builds random runs from a few leader terms, each kind around one feature of Raft.
 """

@@ -17,7 +17,8 @@ on the same servers:
 `monitor` checks a run that continues after a broken rule. `dependence` tests which broken rules a
 run's violation needs, by repeating it with each repaired (`repaired_run`, `corrections`), unless
 the run itself clears it (`induced`, `stall_suspects`). `causes` and `cause_names` decide which
-findings have the same cause.
+findings have the same cause. `stale_members` is a directed attempt to split a cluster whose servers
+count the wrong members.
 
 The search uses up to five servers. It avoids the rules of other causes, so that a harmless fault is
 not blamed for another bug. A cause gets 10,000 steps at the depth ``quick``, 30,000 at ``standard``

@@ -43,11 +43,11 @@ class ReplayBaseline:
         result = replayed(first)
         violation = result.uncut.violation
         setup = result.setup
-        if (
-            violation is None
-            or violation.property not in {*PROPERTY_NAMES} - setup.space.ignored
-            or not self._accepts(ReplayedViolation(result.uncut, None), result)
-        ):
+        if violation is None or violation.property not in {*PROPERTY_NAMES} - setup.space.ignored:
+            return first
+        entries = self._covering_entries(ReplayedViolation(result.uncut, None), result)
+        self.seen.update(*entries)
+        if not all(entries):
             return first
         space = replace(setup.space, ignored=setup.space.ignored | {violation.property})
         return self.played_on(play, play(replace(setup, space=space)), replayed)
@@ -55,7 +55,12 @@ class ReplayBaseline:
     def without_accepted(self, result: ReplayResult, saved: str) -> ReplayResult:
         """Return ``result`` with a finding that is not accepted, if its run has any: preferably a
         violation of ``saved``, the name for which the run was saved."""
-        new = [finding for finding in _all_findings(result) if not self._accepts(finding, result)]
+        new = []
+        for found in _all_findings(result):
+            entries = self._covering_entries(found, result)
+            self.seen.update(*entries)
+            if not all(entries):
+                new.append(found)
         result = replace(result, setup=replace(result.setup, baseline=self.entries))
         if not new:
             return replace(
@@ -68,11 +73,13 @@ class ReplayBaseline:
             )
         return replace(result, findings=(shown,), breach=shown.breach, run=shown.run)
 
-    def _accepts(self, finding: ReplayedViolation, result: ReplayResult) -> bool:
+    def _covering_entries(
+        self, finding: ReplayedViolation, result: ReplayResult
+    ) -> list[frozenset[int]]:
+        """Return, for each signature of ``finding``, the indexes of the entries that cover it. The
+        finding is accepted if none of these sets is empty."""
         signatures = signatures_of(finding, result.setup.checker(result.hidden)).of_finding
-        entries = [covering(self.entries, signature) for signature in signatures]
-        self.seen.update(*entries)
-        return all(entries)
+        return [covering(self.entries, signature) for signature in signatures]
 
 
 def _all_findings(result: ReplayResult) -> Iterator[ReplayedViolation]:

@@ -7,6 +7,14 @@ runs. `impossible` tells a wrong number of the Raft from a wrong reply of its ad
 the events and promises that an adapter declares itself, and `step_failure` the exception for a
 server that fails.
 
+The other modules each have one part of the protocol:
+
+- `stored`, `timers` and `key_value` translate parts of a reply. `settings` and `simulation` have
+  the adapter's options and its own random runs, and `continuations` the steps after an ``await``.
+- `configurations` and `old_start` check that servers have started as asked.
+- `reuse` passes a process on to the next search, and `speed` measures the time spent waiting for
+  it. `go_panics` reads its panic, and `unencodable` escapes text that is not Unicode.
+
 New events, messages and their fields follow from their declarations in the core. To add a field of
 ``state`` or of a reply:
 

@@ -1,4 +1,10 @@
-"""Shortens the example of each group of findings, repeats it once more, and saves its files."""
+"""Shortens the example of each group of findings, repeats it once more, and saves its files.
+
+Many runs of the *world*, the Go program that simulates a user's cluster, may show similar
+violations. They form a *group*, whose *example* is the one run that the user sees. After the runs,
+`model_check.world.search` calls `shorten_examples` and then `with_saved_runs`. The last repetition
+adds the servers' output, and shows whether the saved file reproduces the finding.
+"""
 
 from __future__ import annotations
 

@@ -1,5 +1,8 @@
 """Tells which findings in the world probably have one cause, and which must be kept apart.
 
+The *world* is the Go program that simulates a user's cluster. Similar violations of its runs form a
+*group*, whose *example* is its best run. A *cause* is one presumed bug.
+
 One bug shows in many ways. A missing sync loses a term in one run, a vote in another, and a
 committed entry in a third. So the groups whose examples need the loss of the same kind of file are
 one cause, and those that need different files are not, even if they violate the same. A cause lists
@@ -26,6 +29,7 @@ _CRASHES = "bad-record", "torn-record", "read-error", "sync-error", "write-error
 _MOST_FAULTS = 8
 """A run with more faults was not shortened enough to show that it needs its crashes."""
 _MOST_TRIED = 3
+"""The number of other sets of lost files that `split_by_losses` tries."""
 _ABOVE_THE_LOG = CLIENT_ANSWERS, STALE_READ, "StateMachineOrder"
 """The violations that a Raft can show although its committed log is intact."""
 

@@ -1,4 +1,10 @@
-"""The file that repeats a run of the world; see ``spec/formats/run_format.md``."""
+"""The file that repeats a run of the *world*, the Go program that simulates a user's cluster.
+
+``raft-ref conform`` writes one for each finding (`saved_text`), and ``conform replay`` reads it
+(`read_saved`). It has the seed and the *items*: the faults and commands that were injected. Its
+*checkpoints* are checksums of the run up to certain times. They tell whether an edited Raft still
+takes the same run. See ``spec/formats/run_format.md``.
+"""
 
 from __future__ import annotations
 
@@ -26,6 +32,7 @@ REMEDY = (
 )
 _MOST_CHECKPOINTS = 20
 _LONGEST = 365 * 24 * 3600 * 10**9
+"""The latest end of a run's faults: a year, in nanoseconds."""
 
 
 class SavedFinding(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):

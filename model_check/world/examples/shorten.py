@@ -1,5 +1,9 @@
 """Removes faults, lost files and commands from the run of a finding, while the finding remains.
 
+The run is one of the *world*, the Go program that simulates a user's cluster. Its *schedule* lists
+the faults and commands that were injected. A *group* is a set of similar violations, and its
+*example* the run that is shown for them.
+
 Call `with_shorter_example`. It is delta debugging (`model_check.kernel.shortening`) on the *items*
 of the run's schedule, one kind after another, and `Attempts` makes each run. The search is greedy
 and has a budget: the result shows the finding, but may keep items that it does not need.

@@ -13,7 +13,11 @@ injected. The seed and the schedule repeat the run, and any part of a schedule i
 - `run`: the entry point, which applies `clients` with `effects`, `states` with `restarts` and
   `applied`, and `messages` to a run.
 - `failures`: panics, endless loops and stalls, with their stacks.
-- `remarks`: what the states add to a finding.
+- `remarks`: what the states add to a finding. `samples` infers from them how the Raft counts.
+- `file_calls`: the code behind a lost write or a failed call. `declines`: what the system calls
+  that the supervisor has declined mean for the verdict.
+- `dependency_bugs`: recognizes the known bugs of a library that the Raft links.
+- `milestones`: the notable events that a run has shown.
 - `records`: compares two runs that should be the same.
 - `story`: the events of a run that a reader needs.
 - `scope`: what all runs together have checked, and what they have left out.

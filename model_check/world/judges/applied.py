@@ -1,5 +1,9 @@
 """Checks that all state machines apply the same entries in the same order, each once.
 
+The input is the notes of one simulated run of a user's Raft. Its *adapter*, the user's glue code,
+reports each applied entry, perhaps without an index. A *life* is a server's process from a start to
+a crash. Each write of a client has a unique value, which identifies its entry.
+
 The entries that a life applies between two snapshots form a *segment*. A segment may begin anywhere
 in the log, since a state machine may be durable. A command may be in the log twice, which `effects`
 judges. If the adapter reports where a durable state machine resumes, a segment begins there.
@@ -116,7 +120,8 @@ class AppliedJudge:
             known = first.setdefault((value, id(segment) * (note.index is None)), note)
             if known is note or value in reported:
                 continue
-            if self._is_proved(note) if note.index is None else note.index != known.index:
+            is_repeated = self._is_proved(note) if note.index is None else note.index != known.index
+            if is_repeated:
                 reported.add(value)
                 yield value, known, note
 
@@ -185,13 +190,15 @@ class AppliedJudge:
         does = f"server {after.server} applies index {index} after {what} {last}"
         is_same = after.value and (before.restore or before.resume or after.value == before.value)
         if index < last or (index == last and is_same):
-            if before.resume or self._is_proved(after):
+            is_proved = before.resume or self._is_proved(after)
+            if is_proved:
                 self._report(_ORDER, "repeated", _moment(before), _moment(after, does))
         elif index > last + 1:
             # No-ops and configurations need not reach the state machine.
             missed = (applied[at].note for at in sorted(applied) if last < at < index)
             proved = (it for it in missed if it.value and self._is_proved(after, it.value))
-            if skipped := next(proved, None):
+            skipped = next(proved, None)
+            if skipped:
                 text = f"{does}, and skips {skipped.value} at index {skipped.index}"
                 self._report(_ORDER, "skipped", _moment(skipped), _moment(after, text))
 
@@ -199,7 +206,8 @@ class AppliedJudge:
         """Compare two segments without indexes, from the first value that they share."""
         if (starts := self._alignment(first, second)) is None:
             return
-        one, other = first.values[starts[0] :], second.values[starts[1] :]
+        one = first.values[starts[0] :]
+        other = second.values[starts[1] :]
         pairs = enumerate(zip(one, other, strict=False))
         if (at := next((at for at, (a, b) in pairs if a[0] != b[0]), None)) is None:
             return
@@ -212,7 +220,8 @@ class AppliedJudge:
         gaps = [(note, other_value)] * (not other_skips) + [(other_note, value)] * (not one_skips)
         if not gaps and {value, other_value} & self._repeated:
             gaps = [(note, other_value), (other_note, value)]
-        if not all(self._is_proved(*gap) for gap in gaps):
+        is_proved = all(self._is_proved(*gap) for gap in gaps)
+        if not is_proved:
             return
         if one_skips == other_skips:
             self._report_conflict(note, other_note, place)

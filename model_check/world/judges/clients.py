@@ -1,5 +1,10 @@
 """Checks what clients are told: reads are linearizable, and no acknowledged write is lost.
 
+The input is one simulated run of a user's Raft, in which each write has a unique value.
+`model_check.linearizability` has already judged its *history* of operations. `ClientJudge` names
+the harm: a lost write, a repeated write or a stale read. A *life* is a server's process from a
+start to a crash.
+
 A lost write needs no read to show. A write that was acknowledged before another was submitted must
 precede it in every log and state machine.
 """

@@ -1,5 +1,8 @@
 """Decides what the system calls that the supervisor has declined mean for a run's verdict.
 
+The *supervisor* runs a user's Linux program in a simulated cluster, and answers its system calls.
+It *declines* a call that it does not model: the call fails, or has no effect.
+
 After such a call, a program takes another path than it would on Linux. So the run is inconclusive,
 and no later violation is a finding. There are two exceptions, which a verdict names:
 

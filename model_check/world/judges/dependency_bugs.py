@@ -1,8 +1,9 @@
 """Recognizes the known bugs of a shipped library in an application that links it.
 
-The library's own harness looks into its servers. The world cannot, so a bug declares the lines that
-the library prints during its stall. The bug's name then becomes the symptom in the stall's key,
-which keeps it apart from the application's own stalls.
+raft-ref's own test program for such a library looks into its servers. The *world*, which simulates
+the cluster of a user's application, cannot, so a bug declares the lines that the library prints
+during its stall. The bug's name then becomes part of the *key* that identifies the stall, which
+keeps it apart from the application's own stalls.
 """
 
 from __future__ import annotations
@@ -20,6 +21,7 @@ from model_check.world.sources import RunFinding
 
 _LAST_LINES = 24
 _REPETITIONS = 3
+"""A repeating sign of a bug must occur this often in the `_LAST_LINES` of a server's output."""
 _SERVER = re.compile(r" ms server (\d+)\] ")
 
 

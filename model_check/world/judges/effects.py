@@ -1,5 +1,8 @@
 """Checks that each acknowledged write takes effect at every server, and only once.
 
+The input is the notes of one simulated run of a user's Raft, in which each write has a unique
+value. A `Moment` is an event of that run which helps to prove a finding.
+
 `spec.properties.accounting` has the rule. The evidence is what the state machines apply, or all
 that they hold in the end. `clients` finds the same harm in the answers to reads.
 """

@@ -1,6 +1,9 @@
 """Finds the code whose changes of files a crash has undone, or that has got an error from a file.
 
-With `REPORTING`, the servers of a run report each call on a file with its stack.
+If a finding in a simulated run needs a disk fault, `model_check.world.evidence` repeats the run
+with the command prefix `REPORTING`. The servers then report each call on a file with its stack.
+`file_clues` picks the calls to blame. Each `Clue` is a stack with words for the user, such as
+"closed raft.log without a sync".
 """
 
 from __future__ import annotations

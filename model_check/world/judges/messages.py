@@ -1,8 +1,10 @@
 """Checks the messages of a Raft that nobody has described, as far as their reading is certain.
 
-`model_check.wire` recognises fields by their names. This module decides which of its
-findings to trust: none if some message was not understood, and after a change of the members only
-those that hold whoever the voters are. `doubted_rules` adds the evidence of runs without faults.
+A simulated run of a user's Raft leaves a *wire*, the recording of all its messages.
+`model_check.wire` checks it against Raft's rules, and recognises fields by their names, which is a
+guess. This module decides which of its findings to trust: none if some message was not understood,
+and after a change of the members only those that hold whoever the voters are. `doubted_rules` adds
+the evidence of runs without faults.
 """
 
 from __future__ import annotations

@@ -1,4 +1,9 @@
-"""The milestones that a run of the world shows; see `model_check.adequacy`."""
+"""Finds the milestones that one simulated run of a user's Raft has reached.
+
+A *milestone* is an event that a check must reach to mean anything, such as an election after a
+commit. `model_check.adequacy` refuses a pass if all runs together lack one. The evidence is
+whatever this Raft shows: its messages, its sampled states, or only its answers to clients.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,13 @@
-"""The notes that the world writes during a run, in the order of their events."""
+"""The types of the notes that the world writes during a run, and their reader.
+
+The *world* is the Go program that simulates the cluster of a user's Raft. It writes a line
+``KIND<tab>JSON`` for each thing that it observes, in order, and the other modules of this package
+judge the run by these notes. `_TYPES` maps each kind to its class.
+
+An *item* is a fault or a client's command that the world injects. A *life* is a server's process
+from a start to a crash. The *wire* is the recording of all messages. The *adapter* is the user's
+glue code, which reports *samples* of a server's state.
+"""
 
 from __future__ import annotations
 

@@ -1,7 +1,10 @@
 """Compares the records of two runs that should be the same.
 
-A *record* is a line of the wire, or a note of an event. Stacks are left out, since any edit moves
-their lines. A *checkpoint* is a time, and a checksum of all records before it.
+A simulated run must repeat exactly, or a finding could be neither shortened nor replayed. So some
+runs are made twice, and a replay is compared with its saved run.
+
+A *record* is a recorded message, or the simulator's note of an event. Stacks are left out, since
+any edit moves their lines. A *checkpoint* is a time, and a checksum of all records before it.
 """
 
 from __future__ import annotations

@@ -1,8 +1,9 @@
 """Checks that a server keeps its term and its vote across a restart (Figure 2, persistent state).
 
-A sample shows memory, not the disk. So a term is binding only if the server has acted in it, and
-has then had the time to store it. A new life may not have loaded its files yet, so it counts only
-once its term differs from that of a new server.
+The input is the *samples* of the servers' states in one simulated run of a user's Raft. A *life* is
+a server's process from a start to a crash. A sample shows memory, not the disk. So a term is
+binding only if the server has acted in it, and has then had the time to store it. A new life may
+not have loaded its files yet, so it counts only once its term differs from that of a new server.
 """
 
 from __future__ import annotations

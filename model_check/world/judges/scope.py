@@ -1,4 +1,10 @@
-"""Sums up what the runs of the world have checked, and what would make them check more."""
+"""Sums up what the runs of the world have checked, and what would make them check more.
+
+The *world* is the Go program that simulates the cluster of a user's Raft. Which checks and faults
+apply there depends on what the user's *adapter*, the glue code, provides: without its logs, for
+example, Log Matching is not checked. `CheckScope` gets each run. It then tells the answer what was
+left out, with advice, and whether too little was checked for a pass.
+"""
 
 from __future__ import annotations
 

@@ -1,5 +1,8 @@
 """Checks the states that servers report by the properties of Figure 3.
 
+The input is one simulated run of a user's Raft. A *life* is a server's process from a start to a
+crash. `StateJudge` follows the states of each life in the order of time.
+
 `spec.properties` checks single steps of complete states. Here a state is a *sample* of a server's
 memory, so each check allows for these differences:
 
@@ -210,7 +213,8 @@ class StateJudge:
 
     def _change_log(self, life: ReportedLife, note: StateNote, change: LogChange) -> list[int]:
         """Apply a change, check it if a leader makes it, and return the indexes of new entries."""
-        old, new = life.log, dict(enumerate(change.add or (), change.start))
+        old = life.log
+        new = dict(enumerate(change.add or (), change.start))
         is_cut = change.first > self._origin
         lowest = change.first + is_cut
         if old and next(iter(old)) == lowest and next(reversed(old)) == change.start - 1:

@@ -48,6 +48,7 @@ _PROBE = re.compile(r"\bz\b")
 _MOST_PROBES = 3
 _MOST_ELECTIONS = 5
 _MOST_CHANGES = 3
+"""The most test commands, elections in a row, and decisive changes of members in a story."""
 _RECENT = 100
 """The time in milliseconds within which a call may have led to a crash."""
 _OF_LOAD = re.compile(r"\bk\d+\b")

@@ -1,6 +1,8 @@
 """Adds to a line of progress which run takes long, and what that run is doing.
 
-A run may be in another process, so it says that in a file, which a thread reads.
+A check makes many simulated runs of a cluster, and shows a line such as ``12 of 200 runs``. One
+slow run would look like a hang. A run may be in another process, so it says what it is doing in a
+file, which a thread here reads.
 """
 
 from __future__ import annotations
@@ -42,7 +44,8 @@ def naming_long_runs(
                 found = {*directory.rglob(f"*.{ACTIVITY}")}
                 long = [path for path in running if path in found]
                 running = long + sorted(found.difference(long))
-                before, activity = activity, _described(long[0]) if long else ""
+                before = activity
+                activity = _described(long[0]) if long else ""
                 if activity != before:
                     show()
 

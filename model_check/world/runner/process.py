@@ -225,7 +225,8 @@ def _watch(
         if not waiter.is_alive():
             return ""
         now = time.monotonic()
-        earlier_size, size = size, sum(path.stat().st_size for path in records)
+        earlier_size = size
+        size = sum(path.stat().st_size for path in records)
         if not records or size > earlier_size:
             last_growth = now
         if printed.stat().st_size > MOST_OUTPUT:

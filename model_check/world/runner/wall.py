@@ -1,7 +1,9 @@
 """Starts a run's process so that it and its servers can change only the run's own files.
 
-This is the Landlock wall of the Python kit, with the limits that `raft_ref.aio.sandbox.wall` lists.
-The Go packages ``disk`` and ``wall`` redirect or explain nearly all calls before they reach it.
+A user's Raft runs unchanged in a simulated cluster, and must not write to the real machine. So
+Linux's Landlock restricts the process. The Python kit has the same wall, with the limits that
+`raft_ref.aio.sandbox.wall` lists. The Go packages ``disk`` and ``wall`` redirect or explain nearly
+all calls before they reach it.
 """
 
 from __future__ import annotations

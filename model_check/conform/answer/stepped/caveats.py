@@ -1,5 +1,10 @@
-"""The caveats on the rules in a check of a stepped Raft: which deviations from them were allowed,
-which could not be judged, and what the adapter could do about that."""
+"""The rows of an answer of ``raft-ref conform`` that say how fully Raft's rules were checked.
+
+A *rule* is a condition on one step of one server. The rows name the harmless deviations from the
+rules that were allowed, and the rules that could not be checked. The *adapter*, the user's program
+through which the checker steps their Raft, may hide a field that a rule needs, or show messages of
+unknown kinds. A hint then says what it could report.
+"""
 
 from __future__ import annotations
 

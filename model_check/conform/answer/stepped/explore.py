@@ -1,7 +1,9 @@
 """The summary of ``raft-ref conform explore``.
 
-A step that seems to break a rule counts only once a run of the whole cluster leads to it. Until
-then the rule is *suspected*, or *unresolved* if the search for that run was stopped.
+That command explores all states of a user's Raft within bounds. The *summary* is the part of its
+answer that says what was explored, and why a result is inconclusive. A step that seems to break a
+rule counts only once a run of the whole cluster leads to it. Until then the rule is *suspected*, or
+*unresolved* if the search for that run was stopped.
 """
 
 from __future__ import annotations

@@ -1,5 +1,9 @@
 """The summary of the default check of ``raft-ref conform``, which runs the *plan*.
 
+The plan is a fixed list of searches, and the *summary* is the part of the answer that says what
+they have done and left undone. The *adapter* is the program through which they step the user's
+Raft.
+
 Most words are those of `model_check.plan.answer`, which ``raft-ref check`` has too. This module
 adds what the adapter or the network has kept the plan from testing.
 """

@@ -1,7 +1,8 @@
 """The summary of ``raft-ref conform play``, whose result is a `Campaign`, or batch of runs.
 
-An action is skipped if the implementation has sent no matching message or lacks the event. So the
-summary also says how much of the runs was really played.
+That command plays runs of raft-ref's own Raft on the user's. The *summary* is the part of its
+answer that says what was done. An action is skipped if the implementation has sent no matching
+message or lacks the event. So the summary also says how much of the runs was really played.
 """
 
 from __future__ import annotations

@@ -1,5 +1,9 @@
-"""`SearchSummary`, the part of an answer that depends on the kind of search, and the rows and notes
-that several kinds have."""
+"""`SearchSummary`: the part of an answer of ``raft-ref conform`` that depends on the kind of search.
+
+The default check, ``play``, ``explore`` and ``replay`` each have a module here that fills one in.
+`model_check.conform.answer.stepped.stepped_answer` then adds the findings. The functions below make
+the rows and notes that several of those modules need.
+"""
 
 from __future__ import annotations
 

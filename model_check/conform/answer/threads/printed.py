@@ -1,4 +1,10 @@
-"""Reads what the servers of the world have printed, and chooses the lines that a story shows."""
+"""Chooses the lines of the servers' own output that help to explain a finding.
+
+The *world*, the Go program that simulates a user's cluster, keeps what the servers print, as in
+``[1234.5 ms server 2] error: bad record``. The *story* of a finding, its list of steps, has room
+for only a few such lines. So this module picks rare warnings and errors. Lines are of one *kind* if
+they differ only in numbers. The ``usual_output`` is that of a run without a finding.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,10 @@
-"""The rows that say how much a check of a user's own Raft has covered, and what would add more."""
+"""The rows that say how much a check of a user's own Raft has covered, and what would add more.
+
+That Raft runs unchanged in a simulated cluster. Three *judges* check each run: by the clients'
+answers, by the servers' states, and by the messages. Each applies only if the user's *adapter*, the
+glue code, shows what it needs. So a pass must say which have applied, and which faults no run had.
+`model_check.world.judges.scope.CheckScope` has the counts.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,10 @@
-"""Tells a finding of a Raft with threads: its harm, its rule, and the steps that lead to it."""
+"""Tells a finding of a Raft with threads: its harm, its rule, and the steps that lead to it.
+
+Similar violations in the random runs form a *group*, and one of their runs, the *example*, is told.
+A run of the *world*, which simulates a user's cluster, has a *story* of timed events. A run of a
+shipped library's own *harness* has only the record that proves the finding. Each step gets a
+weight, by which the short answer chooses the steps that it has room for.
+"""
 
 from __future__ import annotations
 
