@@ -1,7 +1,8 @@
 """Generates a regression test from a counterexample: ``--show pytest``.
 
-For a core, the actions are written as Python code. For an adapter, the test holds the run as a
-schedule, and calls ``raft-ref conform replay``.
+For a *core*, a Raft that is a pure Python step function, the actions are written as Python code.
+For any other Raft, which an *adapter* program drives, the test holds the run in its saved text
+form, and calls ``raft-ref conform replay``.
 """
 
 from __future__ import annotations
@@ -42,7 +43,7 @@ def as_pytest(setup: Setup, run: RaftReplay) -> str:
     function = "kernel.counterexample import replay"
     call = "replay(setup.system(), actions)"
     if stall is not None:
-        function = "runs.healing.replay import replay_healed"
+        function = "simulator.healing.replay import replay_healed"
         call = (
             f"replay_healed(setup, actions, down={sorted(stall.down)}, workload={stall.workload!r})"
         )
