@@ -1,6 +1,11 @@
 """The `Answer` of ``raft-ref check`` on one exploration, and that of ``raft-ref check replay``.
 
-The plan of ``check`` tells its findings in the same way, with `explain_run` and `core_finding`.
+An *exploration* visits all states of a cluster within some bounds. Its servers run a *core*, a Raft
+that is a pure Python step function. The `Answer` is the value from which the text and the page are
+written.
+
+Without bounds, ``check`` runs a *plan* of many searches, which tells its findings in the same way,
+with `explain_run` and `core_finding`.
 """
 
 from __future__ import annotations

@@ -87,14 +87,16 @@ def _as_dot(graph: FileGraph) -> str:
         drawn.add_node(number, label=json.dumps("\n".join(lines), ensure_ascii=False), shape="box")
     for before, after, data in graph.edges(data=True):
         drawn.add_edge(before, after, label=json.dumps(data["action"], ensure_ascii=False))
-    nx.nx_pydot.write_dot(drawn, text := io.StringIO())
+    text = io.StringIO()
+    nx.nx_pydot.write_dot(drawn, text)
     return text.getvalue()
 
 
 def _as_graphml(graph: FileGraph) -> str:
     import networkx as nx
 
-    nx.write_graphml(graph, file := io.BytesIO())
+    file = io.BytesIO()
+    nx.write_graphml(graph, file)
     return file.getvalue().decode()
 
 

@@ -1,4 +1,8 @@
-"""The reports of ``check`` that earlier releases wrote, in the present form."""
+"""Upgrades a JSON report of ``check`` that an earlier release wrote, so that it can be replayed.
+
+`model_check.core_check.report.parse_report` passes each report through `upgraded_report` first. An
+old report gets the fields that have been added since, and the present id of its mutant.
+"""
 
 from __future__ import annotations
 

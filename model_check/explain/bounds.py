@@ -1,4 +1,8 @@
-"""The bounds of an exploration in words, such as "3 servers, terms up to 2, no restarts"."""
+"""The bounds of an exploration in words, such as "3 servers, terms up to 2, no restarts".
+
+An *exploration* visits all states of a cluster within some bounds, so its verdict says nothing
+beyond them. Its answer therefore lists them in a row, which `bounds_caveat` makes.
+"""
 
 from __future__ import annotations
 

@@ -1,5 +1,8 @@
 """Finds how the steps of a run depend on each other, through messages, disk writes and crashes.
 
+A run is a list of *actions*, numbered from 1: events, deliveries and losses. A *moment* is an
+action with its server's state and reaction. A *breach* is a step that breaks one of Raft's rules.
+
 The explanation of a counterexample uses this to pick the steps that matter, and to point out
 delayed messages and entries that never reached the disk.
 
@@ -99,7 +102,8 @@ def is_delayed(moments: Sequence[AnyMoment], number: int, delivery: MessageOrigi
     It is if, while it was in flight, its sender or receiver entered a later term or restarted, or
     its receiver got a read. An example is a vote of term 1 that reaches a candidate of term 2.
     """
-    sender, receiver = moments[delivery.sent - 1].node, moments[number - 1].node
+    sender = moments[delivery.sent - 1].node
+    receiver = moments[number - 1].node
     origin = moments[delivery.made - 1].outcome
     term = origin.state.current_term if origin else 0
     for moment in moments[delivery.sent : number - 1]:

@@ -1,5 +1,9 @@
 """Explains a violating run: its consequence, the rule to blame, and the decisive steps.
 
+Every check of a Raft whose steps it chooses shows its findings through this module. A *breach* is a
+step that breaks one of Raft's rules. A *cause* is one presumed bug, and a *stall* is a lack of
+progress after the faults have ended.
+
 `ExplainedRun.finding` builds a `Finding` in one of two forms. If the run shows a consequence, such
 as a lost commit, the finding leads with that, and names the broken rules after it. If the run only
 breaks a rule, it leads with the rule, says what that risks, and what the search for a consequence

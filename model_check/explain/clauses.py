@@ -1,10 +1,11 @@
 """Describes one step of a Raft server as clauses, such as "votes for S2 in term 3".
 
-`step_clauses` gives the step's *trigger*, the message or event ("gets a vote request"), and then
-its *effects*, which it finds by comparing the server's state before and after. Each clause has a
-weight for how much it is likely to matter to someone who debugs the run, and topics that relate it
-to Raft's rules. `story` joins the clauses into sentences, and shows the heaviest steps of a long
-run.
+A finding shows its run as sentences, one for each step. A *moment* is a step with its server's
+state before and after. `step_clauses` gives the step's *trigger*, the message or event ("gets a
+vote request"), and then its *effects*, which it finds by comparing the server's state before and
+after. Each clause has a weight for how much it is likely to matter to someone who debugs the run,
+and topics that relate it to Raft's rules. `story` joins the clauses into sentences, and shows the
+heaviest steps of a long run.
 """
 
 from __future__ import annotations
@@ -343,7 +344,8 @@ def _storage_clauses(
     before: NodeState, after: NodeState, *, is_restart: bool
 ) -> Iterator[StepClause]:
     """Yield the first error of a server's disk since its start, and the stop that follows."""
-    old, new = NO_STORAGE_REPORT if is_restart else storage_of(before), storage_of(after)
+    old = NO_STORAGE_REPORT if is_restart else storage_of(before)
+    new = storage_of(after)
     if new.has_stopped and not old.has_stopped:
         yield StepClause("stops because its disk has failed", MAJOR, "restart disk")
     elif new.has_error and not old.has_error:

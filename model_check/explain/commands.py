@@ -1,5 +1,9 @@
-"""Builds the command lines that replay a finding. They add what its schedule lacks: the adapter,
-and each option of the check that differs from its default."""
+"""Builds the command lines that an answer prints to replay a finding, or to open it in a browser.
+
+The finding's run is saved as a *schedule*, a file with its steps. The commands add what that file
+lacks: the *adapter*, the program that drives the user's Raft, and each option of the check that
+differs from its default.
+"""
 
 from __future__ import annotations
 

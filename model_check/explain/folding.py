@@ -1,7 +1,8 @@
 """Folds the repetitive parts of a run, so that a table or diagram of it stays short.
 
-A *burst* is a stretch in which the same few actions repeat many times. It is shown as one *move*
-per server, such as "S1 gets 500 commands". Every other action is a move of its own.
+A run is a list of *actions*: events, deliveries and losses. A *burst* is a stretch in which the
+same few actions repeat many times. It is shown as one *move* per server, such as "S1 gets 500
+commands". Every other action is a move of its own.
 """
 
 from __future__ import annotations

@@ -1,7 +1,8 @@
 """Notes and warnings: remarks that a user should read before relying on a verdict.
 
-`note_rows` turns notes into the caveats of an answer, and merges those of one kind into a single
-row. `notes_section` has the whole text of each note that its caveat only sums up.
+`note_rows` turns notes into *caveats*, the labelled rows of an answer that weaken its verdict, and
+merges those of one kind into a single row. `notes_section` has the whole text of each note that its
+caveat only sums up.
 """
 
 from __future__ import annotations

@@ -1,4 +1,9 @@
-"""A whole run as exact steps or as a Mermaid diagram, move by move (see `folding`)."""
+"""Writes a whole run of a Raft cluster as exact steps, or as a Mermaid sequence diagram.
+
+An exact step has its event, the changes of the server's state, and its outputs. ``--verbose`` shows
+these, and ``--show mermaid`` the diagram. Both go *move* by move: a move is one action, or many
+repetitions that `model_check.explain.folding` has merged.
+"""
 
 from __future__ import annotations
 

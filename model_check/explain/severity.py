@@ -1,8 +1,8 @@
 """Describes the risk of a cause, and the rule that it breaks.
 
-A cause is given by the ``names`` of the properties and rules that it violates. It is *minor* if it
-risks no data. ``harmful`` names the rules that some run of the check breaks on its way to a
-consequence.
+A *cause*, one presumed bug in the answer of a check, is given by the ``names`` of the properties
+and rules that it violates. It is *minor* if it risks no data. ``harmful`` names the rules that some
+run of the check breaks on its way to a consequence.
 
 `risk_of` picks the first sentence that applies: the violated property or promise, "no data is at
 risk" for rules that serve only liveness, or else what the rule's group prevents. For a rule on

@@ -1,7 +1,8 @@
 """Describes a stall: what is stuck, which steps repeat, and who leads in the end.
 
-``stall.begins`` is the number of steps before the faults end, and ``stall.cycle`` the number before
-the steps begin to repeat, if they do.
+A *stall* is a run in which the cluster makes no progress after the faults have ended. `stall_rows`
+gives the labelled rows of its finding. ``stall.begins`` is the number of steps before the faults
+end, and ``stall.cycle`` the number before the steps begin to repeat, if they do.
 """
 
 from __future__ import annotations

@@ -1,4 +1,10 @@
-"""The statements of rules and properties, when a rule can be broken, and how a replay has ended."""
+"""Sentences that several commands print about Raft's rules and properties.
+
+A *property* holds for a whole cluster, and a *rule* for one step of one server. `statement_of`
+states either. `describe_exercised` and `without_guard` give facts for the list of rules: what must
+happen before a rule can be broken, and why the proof does not assume it. `why_unreproduced` says
+how a replay without a violation has ended.
+"""
 
 from __future__ import annotations
 

@@ -1,8 +1,8 @@
 """Retells a violating run as short sentences, each with a weight for how much it explains.
 
 The default output has room for about a dozen steps, and shows the heaviest. A step weighs as much
-as its most important clause (see `clauses`), and more if it prepares the breach or leads from the
-breach to the consequence.
+as its most important clause (see `clauses`), and more if it prepares the *breach*, the step that
+breaks a rule, or leads from the breach to the consequence.
 
 For example, if S3 votes twice in a term, its first vote is promoted because it comes before the
 breach and concerns the same server and topic. The arrival of the second vote is promoted because it

@@ -9,7 +9,7 @@ chance, so there are three filters:
 - `without_background` widens the record of a finding that a rare condition identifies.
 - `essential` keeps the conditions by which findings are grouped into causes.
 
-Baselines store the names below, so they never change.
+A *baseline*, the user's file of accepted findings, stores the names below, so they never change.
 """
 
 from __future__ import annotations
@@ -195,7 +195,8 @@ def _event_conditions(step: MonitoredStep) -> Iterator[str]:
 
 def _log_conditions(step: MonitoredStep) -> Iterator[str]:
     """Yield the conditions that a step meets by its effect on the server's log and members."""
-    old, new = step.before.log, step.after.log
+    old = step.before.log
+    new = step.after.log
     # A library may send a snapshot without compacting its log.
     sent = {paper_type(output.message) for output in step.outputs if isinstance(output, Send)}
     if new.snapshot_index > old.snapshot_index or InstallSnapshot in sent:

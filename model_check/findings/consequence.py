@@ -1,16 +1,16 @@
 """The consequences that a bug can have, in a user's words, and ranked from the worst.
 
-A broken rule says little about how bad a bug is. So for each cause, the checker searches for a run
-in which that cause violates a property, crashes a server (`Totality`) or stops the cluster
-(`Progress`). The result of that search is the cause's `Consequence`. It orders the causes in a
-report, and decides with ``--fail-on`` whether the command fails.
+A broken rule says little about how bad a bug is. So for each *cause*, or presumed bug, the checker
+searches for a run in which that cause violates a property, crashes a server (`Totality`) or stops
+the cluster (`Progress`). The result of that search is the cause's `Consequence`. It orders the
+causes in a report, and decides with ``--fail-on`` whether the command fails.
 
 The tables below give each violation its words, and their order is the ranking. A consequence is
 *lesser* if its run shows less than the property suggests, such as a second leader in a term whose
 first leader reached no server. If nobody could have seen it, it ranks after all other consequences.
 
-A broken promise violates one of three properties, by its consequence: `SAFETY_PROMISE`,
-`PROGRESS_PROMISE` or `MINOR_PROMISE`.
+A broken *promise*, a guarantee in a library's documentation, violates one of three properties, by
+its consequence: `SAFETY_PROMISE`, `PROGRESS_PROMISE` or `MINOR_PROMISE`.
 """
 
 from __future__ import annotations

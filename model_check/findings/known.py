@@ -1,4 +1,9 @@
-"""The match between a cause and a known bug."""
+"""The match between a finding of a check and a known bug of the Raft under test.
+
+A shipped library, or a user's project, may list the bugs of its releases by name.
+`model_check.conform.known_bugs` compares each *cause*, or presumed bug, of a check with that list.
+The answer names the matches, and puts the causes without any first.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""A lasting fault: cut links, or a faulty disk or clock, which no healing phase repairs."""
+"""A lasting fault: cut links, or a faulty disk or clock, which no healing phase repairs.
+
+A test run usually ends with a *healing phase*, in which all faults stop and the cluster must make
+progress. To test availability, one fault may stay, and the healthy majority should go on all the
+same. `LastingFault` describes that fault in searches, saved runs and reports.
+"""
 
 from __future__ import annotations
 

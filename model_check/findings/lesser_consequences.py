@@ -174,7 +174,8 @@ def _of_completeness(steps: Sequence[MonitoredStep]) -> LesserConsequence | None
             written = disk.durable.current_term
             lost.update((node, term) for node, term in led if node == step.node and term > written)
         if isinstance(step.after.role, Leader):
-            led.add(leadership := (step.node, step.after.current_term))
+            leadership = step.node, step.after.current_term
+            led.add(leadership)
             lost.discard(leadership)
     undone = {(node, term) for node, term in lost if not _has_visible_leader(steps, term)}
     if not undone:

@@ -1,4 +1,8 @@
-"""The places in a target's source that a report names for one cause of findings."""
+"""The places in a target's source that a report names for one cause of findings.
+
+The *target* is the Raft under test, and a *cause* is one presumed bug. `model_check.locating` finds
+the places. The docstrings of the structs become descriptions in the JSON schemas.
+"""
 
 from __future__ import annotations
 

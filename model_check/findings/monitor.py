@@ -27,6 +27,10 @@ from spec.rule_forms import Mismatch, Rule
 
 MOST_UNCOUNTED = 1024
 """The maximum number of steps that are buffered before their conditions are computed."""
+
+_LONG_LOG = 256
+_MOST_WITH_LONG_LOG = 64
+"""The same maximum once a log has more than `_LONG_LOG` entries."""
 _ONLY_FOR = {"read": "LinearizableReads", "client": "ClientRedirection"}
 """For each group of rules that guards just one property, the name of that property."""
 
@@ -74,7 +78,8 @@ class BaselineMonitor:
         self._last = step
         # Each step holds a log and the waiting reads, so thousands of steps would fill the memory.
         if len(self._steps) > MOST_UNCOUNTED or (
-            len(self._steps) > 64 and len(step.after.persistent.log.entries) > 256
+            len(self._steps) > _MOST_WITH_LONG_LOG
+            and len(step.after.persistent.log.entries) > _LONG_LOG
         ):
             self._flush_steps()
         self._earlier = self._breaches

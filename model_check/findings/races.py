@@ -1,9 +1,10 @@
 """Decides whether a baseline's entry accepts a finding in a Raft that owns its threads.
 
-One race can show as almost any violation, so the violated rule does not identify such a bug. The
-harness therefore notes *unusual conditions*: rare events that known races need, such as a heartbeat
-that is handled while the main loop is at work. The target lists them, and an entry's ``needs`` may
-name some.
+The *baseline* is the user's list of accepted findings. One race can show as almost any violation,
+so the violated rule does not identify such a bug. The *harness*, the program that runs the cluster,
+therefore notes *unusual conditions*: rare events that known races need, such as a heartbeat that is
+handled while the main loop is at work. The target lists them, and an entry's ``needs`` may name
+some.
 
 An entry with an unusual condition accepts every finding that follows the condition, unless the
 finding is more severe than the entry. For example, an entry for a falling term after a concurrent

@@ -1,6 +1,8 @@
 """The keys that the harness for hashicorp/raft gave in 0.4.0, and that other checks have replaced.
 
-A stored baseline may have them. Each still accepts the findings that now report the same behaviour.
+A *key* is the stable name of the way in which a rule is broken, and the *harness* is the program
+that runs that library's cluster. A user's *baseline*, the file of accepted findings, may still have
+these keys. Each still accepts the findings that now report the same behaviour.
 """
 
 from __future__ import annotations

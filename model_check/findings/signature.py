@@ -2,9 +2,9 @@
 
 A signature has the violated rule or property (`TOTALITY` for a crash, `PROGRESS` for a stall), a
 key for the way in which it is violated, the conditions that the run had met, and the kind of the
-step. Each *entry* of a baseline is a signature, too, and `Signature.covers` matches it: an entry
-that needs ``restart`` covers the same violation after a restart and a snapshot, but not after a
-snapshot alone.
+step. Each *entry* of a *baseline*, the user's list of accepted findings, is a signature, too, and
+`Signature.covers` matches it: an entry that needs ``restart`` covers the same violation after a
+restart and a snapshot, but not after a snapshot alone.
 
 `Signature.generalized` makes an entry from one finding. An entry that is too narrow reports the
 same bug again on another seed, and an entry that is too wide hides a new bug. So it compares the

@@ -1,7 +1,9 @@
 """A stall: the finding that a cluster makes no progress although all faults have ended.
 
-This module has the record of a healing phase (`model_check.simulator.healing`) that misses a goal,
-for reports, saved schedules and baselines.
+A test run ends with a fault-free *healing phase* (`model_check.simulator.healing`), in which the
+cluster must reach some *goals*, such as a leader and a commit. A `Stall` records the goal that it
+has missed, and the *symptom*, the way in which it is stuck. Reports, saved runs and the user's file
+of accepted findings (the *baseline*) store these names.
 """
 
 from __future__ import annotations

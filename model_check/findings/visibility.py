@@ -96,7 +96,8 @@ def _of_commit(steps: Sequence[MonitoredStep]) -> str | None:
 
 
 def _of_overwritten_entry(steps: Sequence[MonitoredStep]) -> str | None:
-    before, after = steps[-1].before, steps[-1].after
+    before = steps[-1].before
+    after = steps[-1].after
     index = next(differences(before.log, after.log, until=before.log.last_index), 0)
     requests = (it for it in _sent_by_last_server(steps) if isinstance(it, AppendEntries))
     # An entry of an earlier term has come from another server.

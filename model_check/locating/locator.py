@@ -1,7 +1,8 @@
 """Names the few places in a target's source at which to look for a bug.
 
-A driver repeats the run of a finding on a build with *probes*, which note the *blocks* of code that
-each step executes. It gives that `Evidence` to `Locator.location`, which lists in this order:
+The *target* is the Raft under test, and the *base* its build before the user's change. The check
+repeats the run of a finding on a build with *probes*, which note the *blocks* of code that each
+step executes. It gives that `Evidence` to `Locator.location`, which lists in this order:
 
 1. the functions that differ from the base, if there is one;
 2. the lines with a known part in the run: a `Clue`, the site of a crash, or a statement that does

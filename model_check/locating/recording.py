@@ -3,9 +3,11 @@
 The Raft runs behind an *adapter*, the program that feeds its servers one event at a time. It is
 built with *probes*, inserted calls that mark their blocks. A *finding* is a violation with its run.
 
-A step's *spectrum* is the set of those blocks. Each probe sets one byte in a shared file, which is
-cleared before each step and read after it. `run_spectra` repeats the run of a finding, and
-`passing_spectra` takes random runs for comparison.
+This serves to locate a bug in the source. The *adapter*, the program that drives the library, is
+built with *probes*, one in each block of code. A step's *spectrum* is the set of the blocks that it
+executes. Each probe sets one byte in a shared file, which is cleared before each step and read
+after it. `run_spectra` repeats the run of a finding, and `passing_spectra` takes random runs for
+comparison.
 """
 
 from __future__ import annotations
@@ -173,7 +175,8 @@ def passing_spectra(
     early after ``seconds``."""
     is_brief |= setup.adapter.runs_test_class
     with _probed(setup, table, shared) as servers:
-        search = _PassingSearch(servers, deadline := Deadline(seconds))
+        deadline = Deadline(seconds)
+        search = _PassingSearch(servers, deadline)
         try:
             search.take_runs(FEW_PASSING_STEPS if is_brief else PASSING_STEPS)
         except OutOfTime:

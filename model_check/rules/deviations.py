@@ -1,6 +1,13 @@
-"""Whether deviations are safe: searches with the most general server that the weaker rules allow.
+"""Tests whether a user's deviations from Raft's rules are safe: ``rules sufficient --departure``.
 
-All deviations of a profile are explored together, since two may be unsafe only in combination.
+A *deviation* weakens a rule, and a *profile* is a set of them. The *most general server* does
+anything that the weakened rules allow. If a cluster of such servers keeps all properties, the
+deviations are safe within the *scope* that was explored: its numbers of servers, terms and entries,
+and who may stand in each term.
+
+`scopes_for` picks the scopes from the tables below, and `explore_deviations` searches one.
+`lock_text` records a success. All deviations of a profile are explored together, since two may be
+unsafe only in combination.
 """
 
 from __future__ import annotations

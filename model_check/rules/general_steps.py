@@ -1,4 +1,9 @@
-"""Puts a run of the *most general server*, which does anything that the rules allow, into words."""
+"""Puts a run of the *most general server*, which does anything that the rules allow, into words.
+
+``raft-ref rules necessary`` leaves out one rule, and explores clusters of such servers until a
+property is violated. `general_finding` makes the steps of that run, each with its server's whole
+new state.
+"""
 
 from __future__ import annotations
 
@@ -54,7 +59,8 @@ def _steps(run: MostGeneralRun, marks: Mapping[int, str]) -> Iterator[RunStep]:
     for number, moment in enumerate(run.moments, start=1):
         assert moment.before is not None
         assert moment.outcome is not None
-        old, new = moment.before, moment.outcome.state
+        old = moment.before
+        new = moment.outcome.state
         # Other outputs follow from the state, and are too many to list.
         outputs = [*map(describe_output, filter(is_chosen, moment.outcome.outputs))]
         wins = isinstance(new.role, Leader) and not isinstance(old.role, Leader)

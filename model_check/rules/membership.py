@@ -1,8 +1,9 @@
 """Which variant of membership changes needs which rule (§6; dissertation §4).
 
 A variant changes voters one at a time or through a joint configuration, and lets a configuration
-take effect on append or on apply. For each variant, the most general server is explored without
-each rule in turn.
+take effect on append or on apply. For each variant, the *most general server*, which does anything
+that the rules allow, is explored without each rule in turn. ``raft-ref rules membership`` prints
+the table of the results.
 """
 
 from __future__ import annotations
@@ -68,7 +69,8 @@ def explore_case(
     case: VariantCase, budget: Budget = UNLIMITED, on_progress: Callable[[Figures], None] = ignore
 ) -> RuleRun:
     """Search for a run of a variant that violates a property without the rule."""
-    (scope,), variant = NECESSITY[case.rule.id].searches, case.variant
+    (scope,) = NECESSITY[case.rule.id].searches
+    variant = case.variant
     if case.rule is members_one and variant.on_apply:  # the leader must give up its own vote
         scope = replace(HANDOVER, max_log=3, candidates=(1, 2))
     if not case.is_needed:  # room for both leaders to complete their changes

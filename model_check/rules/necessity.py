@@ -1,5 +1,9 @@
 """Whether the rules suffice, and whether each is needed: searches with the most general server.
 
+A *rule* is a condition on one step of one server, and the *most general server* does anything that
+the rules allow. A *scope* bounds a search: its servers, terms and entries. `NECESSITY` and
+`SUFFICIENT` record the scopes to search, and the former also the expected results.
+
 *Sufficiency*: clusters of most general servers that obey all rules keep every property.
 *Necessity*: without one of the rules, a run violates a property. If no search finds one, the rule
 is called *redundant* within the scopes searched; for some rules, the properties are proved without

@@ -1,4 +1,9 @@
-"""The reports of ``raft-ref rules`` and its subcommands."""
+"""The JSON reports of ``raft-ref rules`` and its subcommands.
+
+The first part lists Raft's rules, and the *profiles*: sets of allowed deviations from them. The
+second has the results of exploring the *most general server*, which does anything that the rules
+allow. The docstrings of the classes and their fields become the descriptions in the JSON schemas.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""The stored run that shows why a rule is needed; see `model_check.raft.runs`."""
+"""Replays the stored run that shows why a rule of Raft is needed.
+
+Its servers do anything that all other rules allow, and end up violating a property. Finding such a
+run may take minutes, so its actions are stored (`model_check.raft.runs`). They are taken again
+here, so that the output never shows a step that today's rules forbid.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""The tables that ``raft-ref rules`` and ``raft-ref rules profiles`` print."""
+"""The tables that ``raft-ref rules`` and ``raft-ref rules profiles`` print.
+
+A *rule* is a condition on one step of one server, such as "vote once in a term". A *profile* is a
+set of safe deviations from the rules, as a known library has them. Nothing is searched here: the
+need for each rule comes from the record in `model_check.rules.necessity`.
+"""
 
 from __future__ import annotations
 

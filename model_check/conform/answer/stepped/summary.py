@@ -1,4 +1,4 @@
-"""`SearchSummary`: the part of an answer of ``raft-ref conform`` that depends on the kind of search.
+"""`SearchSummary`: the part of ``raft-ref conform``'s answer that depends on the kind of search.
 
 The default check, ``play``, ``explore`` and ``replay`` each have a module here that fills one in.
 `model_check.conform.answer.stepped.stepped_answer` then adds the findings. The functions below make
