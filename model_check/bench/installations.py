@@ -8,13 +8,11 @@ compared.
 from __future__ import annotations
 
 import os
-import shutil
 import subprocess
 import sys
 import time
 from collections.abc import Sequence
 from dataclasses import dataclass
-from pathlib import Path
 
 from model_check.adequacy import OPTION
 from model_check.bench.orphans import waiting_for_orphans
@@ -44,20 +42,6 @@ class TimedProcess:
         """Whether a check has read its whole input and found nothing, though perhaps in a run that
         is too calm to pass."""
         return self.exit_code == 0 or OPTION.encode() in self.output
-
-
-def python_of(command: Sequence[str]) -> str:
-    """Return the Python of the installation that ``command`` starts.
-
-    Raises:
-        BenchFailed: if there is none in the directory of its program.
-    """
-    program = Path(shutil.which(command[0]) or command[0])
-    if program.name.startswith("python"):
-        return str(program)
-    if not (python := program.resolve().with_name("python")).exists():
-        raise BenchFailed(f"there is no {python}: name raft-ref in a virtual environment")
-    return str(python)
 
 
 def timed(words: Sequence[str]) -> TimedProcess:

@@ -4,11 +4,10 @@ from __future__ import annotations
 
 import platform
 from collections.abc import Sequence
-from typing import Annotated, Literal
+from typing import Annotated, Any, Literal
 
 from msgspec import Meta, field
 
-from model_check.bench.conform import OracleSpeed
 from model_check.bench.engines import Comparison, Measurement, Size
 from model_check.bench.histories import HistorySpeed
 from model_check.bench.libraries import QuickCheck
@@ -41,17 +40,14 @@ class ConformBenchReport(MeasuredReport, frozen=True, kw_only=True):
 
     command: Literal["bench conform"] = "bench conform"
     budget: float
-    """The seconds that each run of `conform` had."""
-    bugs: Sequence[str]
-    """The function of the core that each bug is in."""
-    installations: Sequence[OracleSpeed]
-    """This one, and then that of `--against`."""
+    """The processor seconds for the searches on one seed; 0 with `checks`."""
+    bugs: Sequence[str] = ()
+    installations: Sequence[dict[str, Any]] = ()
+    """Empty, like `bugs`, except in reports of release 0.8.0 and earlier."""
     searches: SearchComparison | None = None
-    """The result if libraries or commits were named. Only then `bugs` and `installations` are
-    empty, and `budget` is in processor seconds."""
+    """The result for libraries and commits."""
     checks: Sequence[QuickCheck] = ()
-    """The result in place of `searches` if libraries or scripts were named with `--against`. These
-    checks have no budget."""
+    """The result in place of `searches` with `--against`, or for a project."""
 
 
 class BugsBenchReport(MeasuredReport, frozen=True, kw_only=True):

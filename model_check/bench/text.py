@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from model_check.bench.conform import OracleSpeed
 from model_check.bench.engines import Comparison, Measurement
 from model_check.bench.histories import HistorySpeed
 from model_check.bench.on_ray import TimedSearch
@@ -101,26 +100,6 @@ def ray_table(searches: Sequence[TimedSearch]) -> Table:
     ]
     header = [f"{threads.states:,} states", *(each.engine for each in searches)]
     rows = [[name, *(column[name] for column in columns)] for name in columns[0]]
-    return Table(header, rows)
-
-
-def conform_table(speeds: Sequence[OracleSpeed]) -> Table:
-    """A column for each installation, and their ratio if there are two."""
-    figures: dict[str, list[float | None]] = {
-        "judged steps a second": [each.steps_per_second for each in speeds],
-        "the same with one worker": [each.steps_per_second_of_one for each in speeds],
-        f"bugs found, of {len(speeds[0].found)}": [sum(each.found) for each in speeds],
-        "median seconds to the first finding": [each.median_seconds for each in speeds],
-        "bugs found a processor minute": [
-            60 * sum(each.found) / sum(each.processor_seconds) for each in speeds
-        ],
-        "core in process: steps a processor second": [it.core_steps_per_second for it in speeds],
-    }
-    header = ["conform", "this", *(["the other", "ratio"] if speeds[1:] else [])]
-    rows: list[Sequence[str]] = []
-    for name, (own, *others) in figures.items():
-        ratios = (own / other if own is not None and other else None for other in others)
-        rows.append([name, *(_times(each).removesuffix(".0") for each in (own, *others, *ratios))])
     return Table(header, rows)
 
 

@@ -13,16 +13,7 @@ from tempfile import TemporaryDirectory
 
 import click
 
-from model_check.adapters.kits import GOROUTINES
-from model_check.bench.conform import ONE_LINE_BUGS, measure_oracles
-from model_check.bench.libraries import (
-    GO_EXAMPLE,
-    QuickCheck,
-    checks_table,
-    measure_in_world,
-    measure_libraries,
-    script_in,
-)
+from model_check.bench.libraries import checks_table, measure_libraries, measure_program
 from model_check.bench.real_bugs.corpus import select_bugs
 from model_check.bench.real_bugs.measure import BugResult, measure_bugs, measured_by
 from model_check.bench.real_bugs.project import OwnAdapter, compare_speeds
@@ -34,7 +25,6 @@ from model_check.bench.real_bugs.text import (
     totals_table,
 )
 from model_check.bench.report import BugsBenchReport, ConformBenchReport
-from model_check.bench.text import conform_table
 from model_check.building.catalogue import choose
 from model_check.building.errors import TargetError
 from model_check.cli.bench_searches import bench_searches
@@ -50,15 +40,13 @@ from raft_ref.support.systems import require
 
 
 @click.command("conform")
-@click.argument(
-    "names", nargs=-1, metavar="[LIBRARY[@VERSION]|COMMIT|FILE.py|go|goroutines|DIR]..."
-)
+@click.argument("names", nargs=-1, required=True, metavar="LIBRARY[@VERSION]|COMMIT|DIR...")
 @against_option
 @click.option(
     "--seconds",
     type=POSITIVE,
     default=30.0,
-    help="The budget of each run of conform. With names, it is in processor time.",
+    help="The processor time for the searches on one seed.",
 )
 @click.option(
     "--seed",
@@ -66,7 +54,7 @@ from raft_ref.support.systems import require
     type=click.IntRange(0),
     multiple=True,
     default=(0, 1, 2, 3, 4),
-    help="With names: a seed to measure on; may be given several times.",
+    help="A seed to measure on; may be given several times.",
 )
 @json_option
 def conform_command(
@@ -77,78 +65,44 @@ def conform_command(
     seeds: tuple[int, ...],
     json_path: Path | None,
 ) -> int:
-    """Measure how fast conform judges steps, and how soon it finds a bug.
+    """Measure how soon conform finds a library's bugs, or what a whole check costs.
 
-    It runs on the core behind its adapter, with the features of a library in production:
-    unchanged, and then with each of a few bugs of one line. Then check runs on the core in process.
+    It times the random searches, with and without simulation in the adapter. LIBRARY@VERSION names
+    the known bugs of a release, COMMIT a bug of bench bugs --list, and LIBRARY both kinds. Each
+    release or commit takes a build, and up to twice --seconds for each seed.
 
-    With names as arguments, it times the random searches on a library's bugs instead, with and
-    without simulation in the adapter. LIBRARY@VERSION names the known bugs of a release, COMMIT
-    a bug of bench bugs --list, and LIBRARY both kinds. Each release or commit takes a build, and up
-    to twice --seconds for each seed.
-
-    With libraries and --against, both installations run conform --depth quick in turns. They can
-    also check a Python adapter, each with its own Python: name it as 'FILE.py [ARGUMENT]...'.
-    With the name go, each checks the example of its own adapter new --lang go.
-
-    The name goroutines times the example of adapter new --threads beside the stepped Go skeleton.
+    With libraries and --against, both installations run conform --depth quick in turns instead.
     DIR times the project of a Linux program beside the example of adapter new --program.
 
     Exit codes: 0 measured; 2 usage, or it could not be measured; 4 interrupted, or an adapter
     failed during a search.
     """
     require("adapters")
-    if names:
-        if names == (GOROUTINES,) or (len(names) == 1 and Path(names[0], "raft-ref.toml").exists()):
-            refuse(given("against", "seconds"), f"does not apply to {names[0]}")
-            with measuring() as on_progress:
-                checks = [*measure_in_world(installations(None)[0], names[0], seeds, on_progress)]
-            return _report_checks(checks, json_path)
-        if len(commands := installations(against)) > 1:
-            refuse(given("seconds"), "does not apply to the whole checks of --against")
-            return _compare_checks(commands, names, sorted({*seeds}), json_path)
-        if scripts := [name for name in names if script_in(name) or name == GO_EXAMPLE]:
-            raise click.UsageError(f"{scripts[0]} is timed beside another release: give --against")
+    commands = installations(against)
+    is_project = len(names) == 1 and Path(names[0], "raft-ref.toml").exists()
+    if is_project:
+        refuse(given("against", "seconds"), f"does not apply to {names[0]}")
+        with measuring() as on_progress:
+            checks = [*measure_program(commands[0], names[0], seeds, on_progress)]
+    elif len(commands) > 1:
+        refuse(given("seconds"), "does not apply to the whole checks of --against")
+        _require_libraries(names)
+        with measuring() as on_progress:
+            checks = [*measure_libraries(commands, names, sorted({*seeds}), on_progress)]
+    else:
         return bench_searches(names, sorted({*seeds}), seconds, json_path)
-    refuse(given("seeds"), "needs a library or a commit")
-    with measuring() as on_progress:
-        commands = installations(against)
-        speeds = measure_oracles(commands, ONE_LINE_BUGS, seconds, on_progress)
-    functions = [bug.function for bug in ONE_LINE_BUGS]
-    report = ConformBenchReport(budget=seconds, bugs=functions, installations=speeds)
-    is_stdout_free = write_json(report, json_path)
-    if is_stdout_free:
-        show_table(conform_table(speeds))
-    return 0
-
-
-def _compare_checks(
-    commands: Sequence[Sequence[str]],
-    names: Sequence[str],
-    seeds: Sequence[int],
-    json_path: Path | None,
-) -> int:
-    """Time both installations on the libraries or scripts with these ``names``, and report."""
-    try:
-        for name in (name for name in names if name != GO_EXAMPLE):
-            if not (script := script_in(name)):
-                choose(name)
-            elif not Path(script[0]).is_file():
-                raise click.UsageError(f"there is no file {script[0]}")
-    except TargetError as error:
-        raise click.UsageError(f"{error}; for a commit, use bench bugs --against") from None
-    with measuring() as on_progress:
-        checks = [*measure_libraries(commands, names, seeds, on_progress)]
-    return _report_checks(checks, json_path)
-
-
-def _report_checks(checks: Sequence[QuickCheck], json_path: Path | None) -> int:
-    is_stdout_free = write_json(
-        ConformBenchReport(budget=0, bugs=[], installations=[], checks=checks), json_path
-    )
+    is_stdout_free = write_json(ConformBenchReport(budget=0, checks=checks), json_path)
     if is_stdout_free:
         show_table(checks_table(checks))
     return 0
+
+
+def _require_libraries(names: Sequence[str]) -> None:
+    try:
+        for name in names:
+            choose(name)
+    except TargetError as error:
+        raise click.UsageError(f"{error}; for a commit, use bench bugs --against") from None
 
 
 @click.command("bugs")

@@ -64,7 +64,7 @@ def bench_searches(
         is_complete = False
         click.echo("warning: interrupted; only the finished builds are reported", err=True)
     comparison = compare_trials(trials, limit)
-    report = ConformBenchReport(budget=limit, bugs=[], installations=[], searches=comparison)
+    report = ConformBenchReport(budget=limit, searches=comparison)
     is_stdout_free = write_json(report, json_path)
     if is_stdout_free:
         show_table(times_table(comparison))

@@ -43,47 +43,28 @@ def test_a_commit_is_sent_to_the_other_benchmark(capsys):
     assert "bench bugs --against" in capsys.readouterr().err
 
 
-@pytest.mark.expensive
-def test_each_installation_checks_a_script_with_its_own_python(tmp_path, monkeypatch, capsys):
-    monkeypatch.chdir(tmp_path)
-    for installation in "new", "old":
-        (programs := tmp_path / installation).mkdir()
-        (programs / "raft-ref").write_text('#!/bin/sh\necho "$@" | tee -a calls\n')
-        (programs / "raft-ref").chmod(0o755)
-    monkeypatch.setattr(bench, "THIS", ["new/raft-ref"])
-    words = [
-        "bench",
-        "conform",
-        "a.py x",
-        "--seed=3",
-        "--json=report.json",
-        "--against=old/raft-ref",
-    ]
-    for missing, complaint in ("a.py", "no file"), ("new/python", "no /"), ("old/python", "no /"):
-        assert run(words) == 2
-        assert f"there is {complaint}" in capsys.readouterr().err
-        (tmp_path / missing).touch()
-    assert (run(words[:-1]), run(words)) == (2, 0)
-    assert (tmp_path / "calls").read_text().splitlines() == [
-        f"conform --depth=quick --seed=3 -- {tmp_path / each / 'python'} a.py x"
-        for each in ("new", "old")
-    ]
-    (check,) = json.loads((tmp_path / "report.json").read_text())["checks"]
-    assert (check["library"], len(check["processor_seconds"])) == ("a.py x", 2)
+@pytest.mark.parametrize(
+    ("other", "complaint"),
+    [("./no-such-program", "cannot start ./no-such-program"), ("'", "No closing quotation")],
+)
+def test_an_installation_that_cannot_start_is_an_error(other, complaint, monkeypatch, capsys):
+    monkeypatch.setattr(bench, "THIS", ["echo"])
+    assert run(["bench", "conform", "etcd-raft", "--against", other]) == 2
+    assert complaint in capsys.readouterr().err
 
 
-def test_each_installation_checks_its_own_go_example(tmp_path, monkeypatch):
-    monkeypatch.chdir(tmp_path)
+def test_a_project_is_timed_beside_the_example_of_a_program(tmp_path, monkeypatch, capsys):
+    (tmp_path / "raft-ref.toml").touch()
     calls = []
 
     def record(words):
-        calls.append((Path.cwd(), words[0], " ".join(words[-2:])))
-        return TimedProcess(0, b"conforms", "", 1, 1)
+        calls.append((Path.cwd() == tmp_path, words[-1]))
+        return TimedProcess(0, b"conforms: 35 of 35 runs in virtual time", "", 1, 30)
 
     monkeypatch.setattr(libraries, "timed", record)
-    words = ["bench", "conform", "go", "--seed=1", "--against=old/raft-ref"]
-    assert (run(words[:-1]), run(words)) == (2, 0)
-    directories, programs, endings = zip(*calls, strict=True)
-    assert endings == ("new --lang=go", "--seed=1 --budget=0.1s", "--depth=quick --seed=1") * 2
-    assert programs[3:] == (str(tmp_path / "old/raft-ref"),) * 3
-    assert len({*directories[:3]}) == len({*directories[3:]}) == len({*directories}) - 1
+    assert run(["bench", "conform", str(tmp_path), "--seed=1"]) == 0
+    assert calls == [
+        *((True, word) for word in ("--budget=0.1s", "--seed=1")),
+        *((False, word) for word in ("--program", "--budget=0.1s", "--seed=1")),
+    ]
+    assert re.search(r"MiB\W+70\b", capsys.readouterr().out)

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import ast
+import inspect
+from dataclasses import dataclass
+from pathlib import Path
 
 import libcst as cst
 import pytest
 
-from model_check.bench.conform import OneLineBug
 from model_check.raft.own_core import CORE_FUNCTIONS
 from tests.detection import record
 from tests.detection.harm import HarmSearch, Suspect, replay_known_runs
@@ -44,6 +46,25 @@ def test_a_mutant_is_written_as_a_function_with_its_imports(tmp_path):
     text = (tmp_path / path).read_text("utf-8")
     assert ast.unparse(ast.parse(fault.change.after)) in text
     assert Suspect(f"{path}:{name}").substitution.original is CORE_FUNCTIONS["members_as_of"]
+
+
+@dataclass(frozen=True, slots=True)
+class OneLineBug:
+    """A bug of one line: in the core's ``function``, ``wrong`` stands in place of ``right``."""
+
+    function: str
+    right: str
+    wrong: str
+
+    def written(self, directory: Path) -> str:
+        """Write the function into a file; returns the name of the mutant."""
+        original = CORE_FUNCTIONS[self.function]
+        path = directory / f"{self.function}.py"
+        before, after = inspect.getsource(original).split(self.right)
+        path.write_text(
+            f"from {original.__module__} import *\n{before}{self.wrong}{after}", "utf-8"
+        )
+        return f"{path}:{self.function}"
 
 
 @pytest.mark.expensive

@@ -68,7 +68,7 @@ def test_a_library_stands_for_its_release_and_its_corpus():
         ("etcd", "'etcd' names no bug"),
         ("etcd-raft@3.6.99", "has no known bugs"),
         ("hashicorp-raft", "owns its threads"),
-        ("--seed 1", "--seed needs a library"),
+        ("--seed 1", "Missing argument"),
     ],
 )
 def test_bad_arguments_are_refused(words, complaint, capsys):

@@ -56,7 +56,7 @@ REFUSED = {
     "explore -- adapter": "adapters",
     "adapter test -- adapter": "adapters",
     "bench bugs": "adapters",
-    "bench conform": "adapters",
+    "bench conform etcd-raft": "adapters",
     "maelstrom -- node": "maelstrom",
     "cluster demo": "cluster",
     "cluster run --dir cluster": "cluster",
