@@ -9,13 +9,12 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Iterator
-from contextlib import nullcontext, suppress
+from contextlib import nullcontext
 from dataclasses import dataclass
-
-import psutil
 
 from model_check.bench.engines import MeasurementError, Size
 from model_check.bench.profile import PROFILED, STATES
+from model_check.bench.searches.clock import children_seconds
 from model_check.kernel.distributed.connection import simulated_nodes
 from model_check.kernel.explore import Budget, Figures, KernelCounters, ignore
 from model_check.kernel.means import EngineName, Means
@@ -83,7 +82,7 @@ def _timed(
 
     def read_clocks(found: Figures) -> None:
         if not readings or found.states == states:
-            readings.append((time.monotonic(), time.process_time(), _time_of_descendants()))
+            readings.append((time.monotonic(), time.process_time(), children_seconds()))
         levels[found.depth] = found.states, found.transitions
         on_progress(found)
 
@@ -111,11 +110,3 @@ def _timed(
         kernels=found.kernels,
     )
     return timed, levels
-
-
-def _time_of_descendants() -> float:
-    seconds = 0.0
-    for process in psutil.Process().children(recursive=True):
-        with suppress(psutil.NoSuchProcess):
-            seconds += sum(process.cpu_times()[:4])
-    return seconds

@@ -40,7 +40,7 @@ class BuildSession(ExitStack):
                 self._built[key] = build()
         return cast("_T", self._built[key])
 
-    def scratch(self, parent: Path | None = None) -> Path:
+    def scratch(self) -> Path:
         """Return a new, empty directory."""
-        temporary = TemporaryDirectory(prefix="raft-ref-", dir=parent, ignore_cleanup_errors=True)
+        temporary = TemporaryDirectory(prefix="raft-ref-", ignore_cleanup_errors=True)
         return Path(self.enter_context(temporary))

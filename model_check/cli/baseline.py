@@ -7,7 +7,7 @@ if it is not certain.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
@@ -31,10 +31,6 @@ from model_check.findings.signature import Baseline
 from model_check.output.files.failures import saving
 from model_check.output.files.writer import require_room
 from raft_ref.support.errors import InputError
-
-
-def _warn(warning: str) -> None:
-    click.echo(warning, err=True)
 
 
 def _check_library(path: Path, stored: StoredBaseline, checked: str | None) -> str:
@@ -101,7 +97,7 @@ class BaselineOptions:
         help="Add all new findings to the file of --baseline, and check again until none is left.",
     )
 
-    def read(self, target: Target, *, warn: Callable[[str], object] = _warn) -> Baseline:
+    def read(self, target: Target) -> Baseline:
         """Return the file's entries for a check of ``target``.
 
         Raises:
@@ -121,7 +117,7 @@ class BaselineOptions:
             if path.exists():
                 stored = read_baseline(path, harness_conditions())
                 if warning := _check_library(path, stored, _library_name(target)):
-                    warn(warning)
+                    click.echo(warning, err=True)
                 return _entries_for(target, stored)
         if not self.update_baseline:
             remedy = "raft-ref conform writes it with --update-baseline"

@@ -7,9 +7,10 @@ first use. `LongCommand` is a command whose help text sorts its many options int
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterator, Mapping, MutableMapping
+from collections import UserDict
+from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import contextmanager
-from importlib import import_module
+from pkgutil import resolve_name
 from typing import Any
 
 import click
@@ -54,41 +55,24 @@ class LongCommand(click.Command):
         write_sections(formatter, sections)
 
 
-class ImportedCommands(MutableMapping[str, click.Command]):
+class ImportedCommands(UserDict[str, Any]):
     """Commands by name, each imported when it is first looked up.
 
     Importing all of them takes longer than most commands run.
     """
 
     def __init__(
-        self,
-        places: Mapping[str, str],
-        wrap: Callable[[click.Command], click.Command],
+        self, places: Mapping[str, str], wrap: Callable[[click.Command], click.Command]
     ) -> None:
         """``places`` maps names to ``module:attribute``. ``wrap`` gets each imported command, and
         returns the one to use."""
+        super().__init__(places)
         self._wrap = wrap
-        self._found: dict[str, click.Command | str] = dict(places)
 
-    def __getitem__(self, name: str) -> click.Command:
-        found = self._found[name]
-        if isinstance(found, str):
-            module, _, attribute = found.partition(":")
-            command: click.Command = getattr(import_module(module), attribute)
-            self._found[name] = found = self._wrap(command)
-        return found
-
-    def __setitem__(self, name: str, command: click.Command) -> None:
-        self._found[name] = command
-
-    def __delitem__(self, name: str) -> None:
-        del self._found[name]
-
-    def __iter__(self) -> Iterator[str]:
-        return iter(self._found)
-
-    def __len__(self) -> int:
-        return len(self._found)
+    def __getitem__(self, name: str) -> Any:
+        if isinstance(self.data[name], str):
+            self.data[name] = self._wrap(resolve_name(self.data[name]))
+        return self.data[name]
 
 
 class PipeClosed(Exception):

@@ -24,7 +24,6 @@ from model_check.cli.against import AgainstOptions
 from model_check.cli.answers import write_junit
 from model_check.cli.command import LongCommand
 from model_check.cli.conform_play import PlayOptions
-from model_check.cli.coverage import require_coverage
 from model_check.cli.github import github_option
 from model_check.cli.options.budget import deadline_of
 from model_check.cli.options.building import build_session
@@ -159,7 +158,8 @@ def _added_searches(options: _ConformOptions) -> tuple[PlayedSchedules, ...]:
 def _check_options(target: Target, options: _ConformOptions, against: str | None) -> CheckOptions:
     """Return the options that the check itself needs, and refuse those that cannot work."""
     baseline = options.baseline.given(target)
-    require_coverage(options.coverage_path, target)
+    if options.coverage_path is not None:
+        target.require_meter()
     options.adapter.require_given()
     return CheckOptions(
         settings=options.adapter.unbuilt(options.bounds.servers),

@@ -40,9 +40,9 @@ class JudgeOptions:
         """The profile that decides which deviations may be enabled automatically."""
         return self.profile or self.adapter.target.limiting_profile
 
-    def setup_within(self, bounds: Bounds, mutant: str | None = None) -> AdapterSetup:
+    def setup_within(self, bounds: Bounds) -> AdapterSetup:
         """The implementation that the options name, and what to check of it."""
-        space = completed_setup(self.space, bounds, mutant=mutant)
+        space = completed_setup(self.space, bounds)
         adapter = self.adapter.with_servers(bounds.servers)
         profile = self.profile or self.adapter.target.first_profile(adapter.options)
         return AdapterSetup(adapter=adapter, space=space, profile=profile)

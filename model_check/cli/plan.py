@@ -8,8 +8,7 @@ first finds each mutant.
 from __future__ import annotations
 
 import time
-from collections.abc import Iterator, Sequence
-from concurrent.futures import Future
+from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 from functools import partial
@@ -19,11 +18,10 @@ from typing import Any, get_args
 import click
 import msgspec
 
-from model_check.cli.options.groups import names_in, option_field, pass_options
+from model_check.cli.options.groups import names_in, option_field
 from model_check.cli.options.project import chosen
 from model_check.cli.output import show_table
 from model_check.cli.output_files import OutputFile, save
-from model_check.cli.spreading import Spreading
 from model_check.cli.status_line import WithSpeed, described_bar, prepare_explorer
 from model_check.cli.verbose import is_verbose
 from model_check.findings.consequence import FailOn
@@ -32,7 +30,7 @@ from model_check.output.files.kinds import DETECTION_MATRIX, JUNIT
 from model_check.plan.checking import PlanProgress, PlanSettings
 from model_check.plan.detection import HARMFUL_MUTANTS, MatrixCell
 from model_check.plan.features import ALL_FEATURES
-from model_check.plan.measure import CellKey, measure_cell, measure_matrix
+from model_check.plan.measure import measure_cell, measure_matrix
 from model_check.plan.plan import plan_of
 from model_check.plan.plan_table import searches_table
 from model_check.plan.progress import describe_last_search, describe_progress
@@ -133,9 +131,8 @@ def searches_command(*, kind: SubjectKind, depth: Depth) -> int:
 
 @click.command("mutants detection")
 @_kind_option
-@pass_options(Spreading)
 @click.argument("path", metavar="FILE", type=OutputFile(DETECTION_MATRIX))
-def detection_command(spreading: Spreading, /, *, kind: SubjectKind, path: Path) -> int:
+def detection_command(*, kind: SubjectKind, path: Path) -> int:
     """Measure which search of the standard depth is the first to find each harmful mutant.
 
     FILE gets a line for each search and mutant that was tried. Lines that it already has are not
@@ -152,34 +149,19 @@ def detection_command(spreading: Spreading, /, *, kind: SubjectKind, path: Path)
             f"{path} has other contents: {error}; choose another file"
         ) from None
     known = {(cell.search, cell.mutant): cell for cell in stored}
-    context = click.get_current_context()
-    pool = context.with_resource(spreading.pool()) if spreading.is_spread() else None
-    begun: dict[CellKey, Future[MatrixCell]] = {}
-
-    def prefetch(keys: Sequence[CellKey]) -> None:
-        if pool is not None:
-            for search, mutant in keys[: pool.count]:
-                if (search.name, mutant) not in known and (search, mutant) not in begun:
-                    begun[search, mutant] = pool.submit(_measured, kind, search, mutant)
+    prepare_explorer()  # before the clock of the first search starts
 
     def measure(search: PlannedSearch, mutant: str | None) -> MatrixCell:
         if (search.name, mutant) in known:
             return known[search.name, mutant]
         click.echo(f"{search.name} on {mutant or 'the unchanged core'}", err=True)
-        cell = _measured(kind, search, mutant) if pool is None else begun[search, mutant].result()
+        cell = measure_cell(kind, search, mutant)
         stored.append(cell)
         save(path, DETECTION_MATRIX, msgspec.json.Encoder().encode_lines(stored))
         return cell
 
-    cells = list(
-        measure_matrix(plan_of(kind, "standard", ALL_FEATURES), HARMFUL_MUTANTS, measure, prefetch)
-    )
+    cells = list(measure_matrix(plan_of(kind, "standard", ALL_FEATURES), HARMFUL_MUTANTS, measure))
     save(path, DETECTION_MATRIX, msgspec.json.Encoder().encode_lines(cells))
     found = {cell.mutant for cell in cells if cell.found_by}
     click.echo(f"the searches find {len(found)} of the {len(HARMFUL_MUTANTS)} harmful mutants")
     return 0
-
-
-def _measured(kind: SubjectKind, search: PlannedSearch, mutant: str | None) -> MatrixCell:
-    prepare_explorer()  # on the machine that measures, and before its clock starts
-    return measure_cell(kind, search, mutant)

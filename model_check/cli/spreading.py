@@ -7,7 +7,6 @@ them one after the other, or all at once on a Ray cluster, and yields the result
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import AbstractContextManager
 from dataclasses import dataclass
 from typing import Literal, TypeVar
 
@@ -18,7 +17,7 @@ from model_check.cli.options.usage import given, refuse
 from model_check.cli.options.values import CountOption
 from model_check.cli.series import in_turn
 from model_check.cli.status_line import live_status
-from model_check.kernel.distributed.pool import ActorExecutor, actor_pool
+from model_check.kernel.distributed.pool import actor_pool
 from model_check.kernel.explore import Budget, Figures, ignore
 from model_check.kernel.means import ADDRESS_HELP
 from model_check.support.deadline import Deadline, enforced
@@ -55,11 +54,6 @@ class Spreading:
             refuse(given("address", "workers"), "needs --engine ray")
         return self.engine == "ray"
 
-    def pool(self, deadline: Deadline | None = None) -> AbstractContextManager[ActorExecutor]:
-        """The workers on Ray that the options choose."""
-        require("ray")
-        return actor_pool(self.address, self.workers, deadline=deadline)
-
     def search_each(
         self,
         questions: Sequence[Q],
@@ -71,7 +65,9 @@ class Spreading:
         if not self.is_spread() or not questions:
             yield from in_turn(questions, described, find, deadline)
             return
-        with deadline.interruptible(), enforced(deadline), self.pool(deadline) as pool:
+        require("ray")
+        actors = actor_pool(self.address, self.workers, deadline=deadline)
+        with deadline.interruptible(), enforced(deadline), actors as pool:
             futures = [pool.submit(find, each, Budget(), ignore) for each in questions]
             pending = zip(questions, futures, strict=True)
             for number, (each, future) in enumerate(pending, start=1):

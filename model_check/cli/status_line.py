@@ -71,13 +71,6 @@ def prepare_explorer() -> None:
 
 
 @contextmanager
-def _status_lines(status: object) -> Iterator[Callable[[object], None]]:
-    """Print the latest status at intervals, while a default answer is being worked out."""
-    with nullcontext(lambda _: None) if is_verbose() else periodic_lines(status) as update:
-        yield update
-
-
-@contextmanager
 def periodic_lines(status: object) -> Iterator[Callable[[object], None]]:
     """Print the latest status at intervals, which count from the start of the command."""
     latest = deque([status], maxlen=1)
@@ -147,7 +140,8 @@ def described_bar(starting: object) -> Iterator[Callable[[object, int | None, in
 @contextmanager
 def _display(starting: object) -> Iterator[Callable[[object, int | None, int | None], None]]:
     if not sys.stderr.isatty():
-        with _status_lines(starting) as update:
+        lines = nullcontext(lambda _: None) if is_verbose() else periodic_lines(starting)
+        with lines as update:
             yield lambda status, _done, _total: update(status)
         return
     from rich.console import Console
@@ -165,22 +159,14 @@ def _display(starting: object) -> Iterator[Callable[[object, int | None, int | N
 @contextmanager
 def live_progress(starting: str) -> Iterator[Callable[[Figures], None]]:
     """Show the progress of an exploration."""
-    is_brief = not is_verbose()
     with live_status(starting) as update:
 
         def show(found: Figures) -> None:
-            if is_brief:
-                update(
-                    f"depth {found.depth}: {found.states:,} states, {found.frontier:,} to expand"
-                )
-                return
-            seconds = max(found.seconds, 1e-9)
+            speed = found.states / max(found.seconds, 1e-9)
             memory = "" if found.memory_bytes is None else f", {found.memory_bytes / 2**30:.2f} GiB"
             update(
-                f"depth {found.depth}: {found.states:,} states ({found.states / seconds:,.0f}/s), "
-                f"{found.transitions:,} transitions ({found.transitions / seconds:,.0f}/s), "
-                f"{found.frontier:,} states to expand{memory}, "
-                f"{found.core_calls:,} calls of the core"
+                f"depth {found.depth}: {found.states:,} states ({speed:,.0f}/s), "
+                f"{found.frontier:,} to expand{memory}"
             )
 
         yield show

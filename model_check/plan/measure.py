@@ -14,7 +14,6 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from typing import Any, TypeAlias
 
-from model_check.kernel.explore import ignore
 from model_check.plan.adapter.subject import adapter_subject
 from model_check.plan.core import CoreSubject
 from model_check.plan.detection import MatrixCell
@@ -41,7 +40,6 @@ from model_check.stepped.setup import AdapterSetup
 from model_check.support.deadline import INTERRUPT, Deadline
 from raft_ref.features import WAYS_TO_SEND
 
-CellKey: TypeAlias = tuple[PlannedSearch, str | None]
 MeasureCell: TypeAlias = Callable[[PlannedSearch, str | None], MatrixCell]
 
 SECONDS_PER_CELL = 120.0
@@ -122,23 +120,13 @@ def is_worth_trying(search: PlannedSearch, bug: str) -> bool:
 
 
 def measure_matrix(
-    searches: Sequence[PlannedSearch],
-    bugs: Sequence[str],
-    measure: MeasureCell,
-    prefetch: Callable[[Sequence[CellKey]], None] = ignore,
+    searches: Sequence[PlannedSearch], bugs: Sequence[str], measure: MeasureCell
 ) -> Iterator[MatrixCell]:
-    """Yield the cells of each search: on the unchanged core, and on the bugs not yet found.
-
-    Before each cell, ``prefetch`` gets its key and the later keys of its search, so that workers
-    can begin to measure them.
-    """
+    """Yield the cells of each search: on the unchanged core, and on the bugs not yet found."""
     for search in searches:
-        tried = (bug for bug in bugs if is_worth_trying(search, bug))
+        tried = [bug for bug in bugs if is_worth_trying(search, bug)]
         # The unchanged core is run only for its time, which for guided runs follows from the steps.
-        keys: list[CellKey] = [] if isinstance(search, RandomRuns) else [(search, None)]
-        keys += [(search, bug) for bug in tried]
-        for position, key in enumerate(keys):
-            prefetch(keys[position:])
-            cell = measure(*key)
+        for mutant in tried if isinstance(search, RandomRuns) else [None, *tried]:
+            cell = measure(search, mutant)
             bugs = [bug for bug in bugs if bug != cell.mutant or not cell.found_by]
             yield cell

@@ -301,7 +301,8 @@ def test_old_answers_are_removed(answer, monkeypatch, tmp_path, limit, kept):
 
 def test_the_status_names_a_long_phase(monkeypatch):
     shown = []
-    monkeypatch.setattr(status_line, "_status_lines", lambda _: nullcontext(shown.append))
+    monkeypatch.setattr(status_line, "is_verbose", lambda: False)
+    monkeypatch.setattr(status_line, "periodic_lines", lambda _: nullcontext(shown.append))
     with status_line.live_status("searching"):
         status_line.announce(COMPILING)
     status_line.announce(COMPILING)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import sys
 from collections.abc import Callable
 from dataclasses import replace
@@ -164,3 +165,17 @@ def test_a_core_that_commits_by_vote_may_change_members_on_apply() -> None:
     searches = [search_named("core", name) for name in ("random-1", "random-4")]
     assert run_plan(subject, searches, Deadline()).search_findings == ()
     assert "COMMIT-CLAIMED" in subject.profile.weakened
+
+
+def test_a_measurement_of_detection_is_continued_from_its_file(tmp_path, monkeypatch):
+    bugs = ("vote-forgets-voted-for", "quorum-of-three", "vote-not-persisted")
+    searches = [each for each in SEARCHES["core"] if each.name == "votes"]
+    monkeypatch.setattr("model_check.cli.plan.HARMFUL_MUTANTS", bugs)
+    monkeypatch.setattr("model_check.cli.plan.plan_of", lambda *_: searches)
+    path = tmp_path / "core.ndjson"
+    assert run(["mutants", "detection", str(path)]) == 0
+    measured = path.read_text()
+    assert [json.loads(line)["mutant"] for line in measured.splitlines()] == [None, *bugs]
+    monkeypatch.setattr("model_check.cli.plan.measure_cell", None)
+    assert run(["mutants", "detection", str(path)]) == 0
+    assert path.read_text() == measured

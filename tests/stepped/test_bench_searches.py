@@ -106,7 +106,7 @@ def test_a_violation_counts_only_if_one_bug_explains_it(needs, window, expected)
 def test_the_clock_counts_children_but_no_pause(monkeypatch):
     now = [100]
     monkeypatch.setattr(clock, "time", SimpleNamespace(process_time=lambda: now[0]))
-    monkeypatch.setattr(clock, "_children_seconds", lambda: 10 * now[0])
+    monkeypatch.setattr(clock, "children_seconds", lambda: 10 * now[0])
     watch = clock.ProcessorClock()
     now[0] += 1
     with watch.paused(), watch.paused():

@@ -14,14 +14,14 @@ class ProcessorClock:
     """A stopwatch that starts when it is created. The time spent reading it does not count."""
 
     def __init__(self) -> None:
-        self._children_origin = _children_seconds()
+        self._children_origin = children_seconds()
         self._own_origin = time.process_time()
         self._is_paused = False
 
     def adapter_seconds(self) -> float:
         """Return the time of the child processes."""
         before = time.process_time()
-        seconds = _children_seconds() - self._children_origin
+        seconds = children_seconds() - self._children_origin
         self._own_origin += time.process_time() - before
         return seconds
 
@@ -37,16 +37,16 @@ class ProcessorClock:
             return
         self._is_paused = True
         own = time.process_time()
-        children = _children_seconds()
+        children = children_seconds()
         try:
             yield
         finally:
-            self._children_origin += _children_seconds() - children
+            self._children_origin += children_seconds() - children
             self._own_origin += time.process_time() - own
             self._is_paused = False
 
 
-def _children_seconds() -> float:
+def children_seconds() -> float:
     """Return the processor time of all descendants, whether they have ended or still run."""
     seconds = sum(os.times()[2:4])
     for child in psutil.Process().children(recursive=True):

@@ -107,24 +107,6 @@ def test_a_signal_ends_a_cluster_that_is_still_starting(name: str) -> None:
 
 
 @pytest.mark.filterwarnings("ignore::ResourceWarning")  # Ray leaves its log files open
-def test_the_detection_matrix_is_the_same(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    bugs = ("vote-forgets-voted-for", "quorum-of-three", "vote-not-persisted")
-    searches = [each for each in SEARCHES["core"] if each.name == "votes"]
-    monkeypatch.setattr("model_check.cli.plan.HARMFUL_MUTANTS", bugs)
-    monkeypatch.setattr("model_check.cli.plan.plan_of", lambda *_: searches)
-
-    def matrix(engine: str) -> list[object]:
-        assert run(["mutants", "detection", "--engine", engine, str(tmp_path / engine)]) == 0
-        lines = (tmp_path / engine).read_text().splitlines()
-        return [json.loads(line) | {"seconds": 0} for line in lines]
-
-    expected = matrix("local")
-    assert len(expected) == 1 + len(bugs)
-    monkeypatch.setattr("model_check.cli.plan.measure_cell", None)  # only workers have it now
-    assert matrix("ray") == expected
-
-
-@pytest.mark.filterwarnings("ignore::ResourceWarning")
 def test_a_plan_has_the_same_verdict(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     searches = [each for each in SEARCHES["core"] if each.name in ("votes", "random-5", "order")]
     monkeypatch.setattr("model_check.plan.subject.Subject.plan", lambda *_: searches)
