@@ -183,13 +183,6 @@ class Renaming:
         """Whether it turns each of these sets of nodes into one of them."""
         return all(frozenset(map(self.node, each)) in sets for each in sets)
 
-    def then(self, other: Renaming) -> Renaming:
-        """The composition of this renaming and ``other``, which is applied second."""
-        return Renaming(
-            tuple(other.node(node) for node in self.nodes),
-            tuple((old, other.value(new)) for old, new in self.values),
-        )
-
     @classmethod
     def all_of(cls, nodes: int, values: tuple[Hashable, ...] = ()) -> Iterator[Renaming]:
         """All renamings of nodes 1 to ``nodes`` and of ``values``. The first is the identity."""

@@ -26,10 +26,10 @@ from model_check.linearizability.judging import (
     judge_history,
     require_one_run,
     with_adequacy,
-    without_collection,
 )
 from model_check.linearizability.values import initial_readings
 from model_check.support.deadline import Deadline, enforced
+from model_check.support.garbage import without_garbage_collection
 from raft_ref.support.errors import InputError
 
 if TYPE_CHECKING:
@@ -125,7 +125,12 @@ def linearizable_command(
     outcomes: list[HistoryOutcome] = []
     runs: list[list[HistoryFile]] = []
     try:
-        with readable(), live_status("reading") as update, enforced(deadline), without_collection():
+        with (
+            readable(),
+            live_status("reading") as update,
+            enforced(deadline),
+            without_garbage_collection(),
+        ):
             note_hidden(paths)
             runs = find_runs(paths, merge)
             outcomes += (judged(each, len(runs) - number) for number, each in enumerate(runs))
@@ -139,7 +144,7 @@ def linearizable_command(
     options = [f"--{'' if on else 'no-'}{name}" for name, on in flags.items() if on is not None]
     options += [] if initial is None else [f"--initial={initial}"]
     answer = linearizable_answer(outcomes, options)
-    with without_collection():  # the report has an object for each operation
+    with without_garbage_collection():  # the report has an object for each operation
         report = partial(_report, outcomes)
         return give_answer(answer, report, json_path=json_path, html_path=html_path)
 

@@ -15,11 +15,9 @@ that is only reached by steps that violate a property is not counted.
 
 from __future__ import annotations
 
-import gc
 import sys
 import time
 from collections.abc import Callable, Collection, Iterator
-from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Generic, Literal, TypeAlias, TypeVar
@@ -33,6 +31,7 @@ from model_check.kernel.system import State, System
 from model_check.support.deadline import COMPILING as COMPILING
 from model_check.support.deadline import RESUMING as RESUMING
 from model_check.support.deadline import Deadline, interrupts_deferred
+from model_check.support.garbage import without_garbage_collection
 from model_check.support.stop_reason import out_of_states
 from spec.property_forms import E, H, O, S
 
@@ -164,9 +163,6 @@ class Exploration(Figures, Generic[E, M]):
     """The run to the violation."""
 
 
-Parents: TypeAlias = dict[State[S, Q, H], State[S, Q, H] | None]
-"""Only for programs of the first release, which may import it."""
-
 Recorder: TypeAlias = Callable[["State[S, Q, H]", "Action[E, M]", "State[S, Q, H]"], None]
 """Called for every transition: state, action, next state."""
 
@@ -293,21 +289,6 @@ def verdict(found: Exploration[E, M]) -> Verdict:
     if found.violation is not None:
         return "violated"
     return "holds" if found.stopped_by is None else "inconclusive"
-
-
-@contextmanager
-def without_garbage_collection() -> Iterator[None]:
-    """Disable the garbage collector, which would traverse all states again and again.
-
-    The search creates no cyclic garbage.
-    """
-    was_enabled = gc.isenabled()
-    gc.disable()
-    try:
-        yield
-    finally:
-        if was_enabled:
-            gc.enable()
 
 
 def require_first(candidates: Iterator[T], state: object) -> T:

@@ -8,13 +8,14 @@ from __future__ import annotations
 from functools import cache
 from typing import TYPE_CHECKING, TypeAlias, cast
 
-from model_check.kernel.explore import UNLIMITED, without_garbage_collection
+from model_check.kernel.explore import UNLIMITED
 from model_check.kernel.interning import InternedNode, InternedSystem
 from model_check.kernel.means import Means, reductions_for, reference_system, with_true_claims
 from model_check.kernel.network import Q
 from model_check.kernel.node import M
 from model_check.kernel.system import State, System
 from model_check.support.deadline import Deadline
+from model_check.support.garbage import without_garbage_collection
 from spec.property_forms import E, H, O, S
 
 if TYPE_CHECKING:

@@ -10,9 +10,7 @@ A correct store must not be reported. So if there is no order, other initial val
 
 from __future__ import annotations
 
-import gc
-from collections.abc import Callable, Collection, Iterator, Sequence
-from contextlib import contextmanager
+from collections.abc import Callable, Collection, Sequence
 from typing import Literal, NamedTuple, TypeAlias, get_args
 
 from model_check.adequacy import OF_HISTORY, Adequacy, adequacy
@@ -107,18 +105,6 @@ def names_of(outcome: HistoryOutcome) -> Sequence[str]:
 def details(found: RefutedLines) -> list[str]:
     """Why no order explains the history."""
     return [NOT_FURTHEST] * (not found.is_furthest) + list(explain(found.found))
-
-
-@contextmanager
-def without_collection() -> Iterator[None]:
-    """Suspend the garbage collector, which would go through millions of operations many times."""
-    was_enabled = gc.isenabled()
-    gc.disable()
-    try:
-        yield
-    finally:
-        if was_enabled:
-            gc.enable()
 
 
 def judge_history(

@@ -24,8 +24,7 @@ The modules, in the order of a check, which `checking` runs:
    `shares` shortens a plan. `aged` is the search for integer overflows.
 2. Running it. `execution` spreads the searches over workers. Each goes to the `subject`: a `core`,
    or an implementation behind an `adapter`. `guided` turns a search's runs into `results`. `claims`
-   keeps two workers from shortening the same violation. `watchdog` ends an endless loop in a core,
-   and `garbage` frees memory between searches.
+   keeps two workers from shortening the same violation. `watchdog` ends an endless loop in a core.
 3. Findings. `grouping` sorts them by presumed bug, and `consequences` looks for the worst
    consequence of each bug. `variants` and `worse` look for further bugs. `tasks` and `speculation`
    give such work to workers. `baseline` turns findings into baseline entries, and `known`

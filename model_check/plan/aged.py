@@ -25,7 +25,6 @@ from model_check.simulator.ages import without_snapshot
 from model_check.simulator.consequences.guides import Guide, GuideFollower, guide_for, shape_of
 from model_check.simulator.goals import GoalDriver, RunEnded
 from model_check.simulator.guided.continuing import ContinuingSearch
-from model_check.simulator.guided.extent import extent_of, greatest
 from model_check.simulator.guided.large import Stratum
 from model_check.simulator.run import Run, RunMove
 from model_check.simulator.servers import MessageT, Scale, Servers
@@ -93,9 +92,7 @@ class OldClusterSearch(ContinuingSearch[MessageT]):
             for guide_step in guide.steps:
                 guide_follower.take(guide_step)
         coverage.runs += 1
-        # Record the rules that could not be decided, and the greatest sizes, such as of a log.
-        coverage.undecided |= run.checker.rules.undecided
-        coverage.extent = greatest([coverage.extent, extent_of(run, 0)])
+        coverage.add_ended(run)
         return run
 
     def _take(self, run: Run[MessageT], move: RunMove[MessageT]) -> None:

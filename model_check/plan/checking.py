@@ -27,8 +27,9 @@ from model_check.plan.variants import with_further_causes
 from model_check.plan.verdict import PlanResult
 from model_check.plan.worse import with_worse_bugs
 from model_check.support.deadline import Deadline, enforced
+from model_check.support.garbage import collect_garbage_rarely
 from model_check.support.machine import cores
-from model_check.support.worker_processes import collect_garbage_rarely, workers
+from model_check.support.worker_processes import workers
 from raft_ref.support.systems import require
 from spec.monitor.fallbacks import fallbacks_for, with_conditional
 from spec.monitor.profiles import Profile

@@ -19,7 +19,6 @@ from functools import partial
 from typing import Generic
 
 from model_check.findings.signature import Signature
-from model_check.kernel.explore import without_garbage_collection
 from model_check.plan.aged import OldClusterSearch
 from model_check.plan.results import CounterexampleT, SearchFinding, SearchResult
 from model_check.plan.search import (
@@ -43,6 +42,7 @@ from model_check.simulator.guided.search import GuidedSearch, SearchCoverage
 from model_check.simulator.run import Run
 from model_check.simulator.servers import MessageT, Servers
 from model_check.support.deadline import Deadline, OutOfTime
+from model_check.support.garbage import without_garbage_collection
 from spec.rules import RULES_BY_ID
 
 RESERVED_SECONDS = 5.0

@@ -34,7 +34,6 @@ from model_check.kernel.counterexample import Replay
 from model_check.kernel.monitor import TOTALITY
 from model_check.kernel.node import ExternalFailure
 from model_check.plan.claims import FindingClaims
-from model_check.plan.garbage import COLLECTOR
 from model_check.plan.plan import plan_of, with_servers
 from model_check.plan.results import CounterexampleT, SearchFinding, SearchResult
 from model_check.plan.search import Depth, PlannedSearch, RandomRuns, SubjectKind, simulates_quorums
@@ -47,6 +46,7 @@ from model_check.simulator.run import Run
 from model_check.simulator.servers import Servers
 from model_check.simulator.shorten import shortened_within
 from model_check.support.deadline import Deadline, enforced
+from model_check.support.garbage import COLLECTOR
 from spec.extensions.membership.rules import removed_leader
 from spec.milestones import RaftMilestone
 from spec.monitor.checker import RuleChecker

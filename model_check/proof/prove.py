@@ -175,7 +175,6 @@ def prove(
     jobs: int = 2,
     deadline: Deadline | None = None,
     seed: int = 0,
-    strategies: tuple[Strategy, ...] = STRATEGIES,
     on_progress: Callable[[int, int], None] = lambda done, total: None,
 ) -> ProofResult:
     """Ask every solver to prove every obligation. What is not done by the deadline, or when an
@@ -195,7 +194,7 @@ def prove(
     asked = [(question, solver) for question in questions for solver in solvers]
     with workers(jobs) as pool:
         with leaving_interrupts_to_the_parent():
-            futures = [pool.submit(discharge, *each, seed, strategies) for each in asked]
+            futures = [pool.submit(discharge, *each, seed, STRATEGIES) for each in asked]
         with deadline.interruptible(), deadline.phase("proving"):
             for done in _done_counts(futures, deadline):
                 on_progress(done, len(futures))

@@ -8,7 +8,7 @@ server in some state. Steps that differ only by renaming servers and commands co
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import TypeAlias
 
 from model_check.kernel.engine.first_uses import FirstUse, first_uses
@@ -29,23 +29,13 @@ CoreStep: TypeAlias = tuple[NodeId, NodeState, Event]
 RaftState: TypeAlias = State[NodeState, tuple[Message, ...], Memory]
 
 
-@dataclass(frozen=True)
-class Cover:
-    """Runs that take each local step of the core within bounds."""
-
-    bounds: Bounds
-    runs: tuple[tuple[RaftAction, ...], ...]
-    """Longest first."""
-    steps: int
-    """The number of local steps, up to renaming."""
-
-
 def cover(
     bounds: Bounds,
     on_progress: Callable[[Figures], None] = ignore,
     deadline: Deadline | None = None,
-) -> Cover:
-    """Find such runs, on a network that repeats and reorders messages.
+) -> tuple[tuple[RaftAction, ...], ...]:
+    """Return runs that together take each local step of the core within ``bounds``, the longest
+    first. Their network repeats and reorders messages.
 
     For each step, a shortest run to it is taken, unless another run already contains it.
 
@@ -79,7 +69,7 @@ def cover(
             run = (*actions, core.action_of(state, name))
             covered |= core.covered_by(run)
             runs.append(run)
-    return Cover(bounds, tuple(runs), len(places))
+    return tuple(runs)
 
 
 def step_names(node: RaftNode) -> Memo[CoreStep, str]:

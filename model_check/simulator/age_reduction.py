@@ -17,6 +17,7 @@ from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import fields, replace
 from typing import Generic
 
+from model_check.kernel.shortening import first_success
 from model_check.raft.age import ClusterAge
 from model_check.simulator.ages import distance, younger
 from model_check.simulator.healing.phase import with_phase_of
@@ -60,10 +61,12 @@ class AgeReduction(Generic[MessageT]):
     def at_lowest_age(self, run: Run[MessageT]) -> Run[MessageT] | None:
         """Return ``run`` in a new cluster, or else just below the lowest boundary that keeps its
         violation; None if no simpler age does."""
-        found = None
-        while (better := next(filter(None, self._attempts(found or run)), None)) is not None:
-            found = better
-        return found
+        lowest = None
+        younger_run = first_success(self._attempts(run))
+        while younger_run is not None:
+            lowest = younger_run
+            younger_run = first_success(self._attempts(lowest))
+        return lowest
 
     def _attempts(self, run: Run[MessageT]) -> Iterator[Run[MessageT] | None]:
         """The results of replaying ``run`` at other ages, the simplest age first."""
@@ -191,32 +194,18 @@ def _counterparts(
     elif event is not None:
         yield from run.moves_for(node, event)
     elif wanted is not None:
-        possible = _deliverable_like(wanted, run, sent.get(wanted.origin, ())) or _deliverable_like(
-            wanted, run, run.pending
-        )
+        kind = kind_of_message(wanted)
+
+        def alike(messages: Sequence[SentMessage[MessageT]]) -> list[SentMessage[MessageT]]:
+            on_link = (it for it in messages if it.link == wanted.link and run.can_arrive(it))
+            return [it for it in on_link if kind_of_message(it) == kind]
+
+        possible = alike(sent.get(wanted.origin, ())) or alike(run.pending)
         if possible:
             closest = max(
                 possible, key=lambda candidate: _matching_fields(candidate, wanted, shifts)
             )
             yield RunMove(node, None, closest, is_loss)
-
-
-def _deliverable_like(
-    wanted: SentMessage[MessageT], run: Run[MessageT], messages: Sequence[SentMessage[MessageT]]
-) -> list[SentMessage[MessageT]]:
-    """The ``messages`` that have the link and the kind of ``wanted``, and can arrive now."""
-    links = run.links
-    kind = kind_of_message(wanted)
-    return [
-        candidate
-        for candidate in messages
-        if candidate.link == wanted.link
-        and kind_of_message(candidate) == kind
-        and (
-            run.network == "replayable"
-            or (links.is_pending(candidate) and not links.ahead_of(candidate))
-        )
-    ]
 
 
 def _matching_fields(

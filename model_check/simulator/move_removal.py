@@ -21,11 +21,9 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, S
 from dataclasses import dataclass, field, replace
 from typing import Generic, TypeAlias
 
-from model_check.findings.stall import Stall
 from model_check.raft.custom_events import as_custom
 from model_check.simulator.bursts import Burst, bursts_in
-from model_check.simulator.healing.healer import Healing
-from model_check.simulator.healing.phase import heal
+from model_check.simulator.healing.phase import heal_again
 from model_check.simulator.run import Run, RunMove, SentMessage
 from model_check.simulator.servers import MessageT, Servers
 from raft_ref import NodeId, NodeState, ReadRequest, Receive
@@ -46,23 +44,6 @@ _Sent: TypeAlias = Mapping[int, Sequence[SentMessage[MessageT]]]
 def moves_before_healing(run: Run[MessageT]) -> list[RunMove[MessageT]]:
     """The moves of ``run`` without those of a healing phase that has failed."""
     return run.moves if run.stall is None else run.moves[: run.stall.begins]
-
-
-def heal_again(
-    run: Run[MessageT], stall: Stall, before_each: Callable[[], None], *, is_brief: bool
-) -> Healing[MessageT]:
-    """Give ``run`` a healing phase like that of ``stall``. With ``is_brief``, the phase ends once
-    the reported states recur or a stall is likely, so a whole phase must confirm the final
-    result."""
-    return heal(
-        run,
-        stall.down,
-        workload=stall.workload,
-        fault=stall.fault,
-        is_reported=(lambda _: True) if is_brief else None,
-        trusts_fingerprints=is_brief,
-        before_each=before_each,
-    )
 
 
 @dataclass
@@ -347,12 +328,8 @@ def _closest_delivery(
     def preference(candidate: SentMessage[MessageT]) -> tuple[bool, bool, int]:
         return candidate.message == wanted.message, links.is_pending(candidate), candidate.origin
 
-    possible = among(
-        candidate
-        for candidate in sent.get(wanted.origin, ())
-        if run.network == "replayable"
-        or (links.is_pending(candidate) and not links.ahead_of(candidate))
-    ) or among((*run.delivered, *run.deliverable()))
+    same_origin = filter(run.can_arrive, sent.get(wanted.origin, ()))
+    possible = among(same_origin) or among((*run.delivered, *run.deliverable()))
     if possible:
         yield RunMove(move.node, None, max(possible, key=preference), move.is_loss)
 

@@ -290,6 +290,12 @@ class Run(Generic[MessageT]):
         """The messages in flight that can arrive next. Do not change the list."""
         return self.links.deliverable()
 
+    def can_arrive(self, sent: SentMessage[MessageT]) -> bool:
+        """Whether a message can arrive next. A ``replayable`` network may deliver any again."""
+        if self.network == "replayable":
+            return True
+        return self.links.is_pending(sent) and not self.links.ahead_of(sent)
+
     def moves_for(self, node: NodeId, event: EnvironmentEvent) -> Iterator[RunMove[MessageT]]:
         """The moves that cause ``event`` at ``node``, adapted to its state; none if it cannot
         occur.

@@ -17,7 +17,8 @@ from itertools import islice, takewhile
 from typing import Generic
 
 from model_check.findings.settings import SettingValue, changed_settings
-from model_check.simulator.move_removal import adapted_moves, heal_again, moves_before_healing
+from model_check.simulator.healing.phase import heal_again
+from model_check.simulator.move_removal import adapted_moves, moves_before_healing
 from model_check.simulator.run import Run, RunMove, SentMessage
 from model_check.simulator.servers import MessageT, Servers
 from model_check.simulator.stabilize import stabilizing, take_moves

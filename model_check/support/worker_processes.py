@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import gc
 import signal
 import sys
 from collections.abc import Callable, Iterator
@@ -26,12 +25,6 @@ class ClusterUnavailable(Exception):
 
 class RayMissing(ClusterUnavailable):
     """Ray is not installed."""
-
-
-def collect_garbage_rarely() -> None:
-    """Make garbage collections rare. In a process that keeps many runs, the default rate costs a
-    tenth of the time."""
-    gc.set_threshold(100_000)
 
 
 @contextmanager

@@ -75,11 +75,6 @@ class Harness:
     base_revision: str = ""
     """The commit or the directory from which that adapter is built."""
 
-    @classmethod
-    def of(cls, program: Path) -> Harness:
-        """Return the harness that is this one program."""
-        return cls((str(program),))
-
     def with_profile(self, profile: Profile | None) -> Harness:
         """Return the harness that allows the deviations of the user's ``profile``, and the built-in
         ones that a check may enable beside them."""

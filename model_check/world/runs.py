@@ -34,7 +34,8 @@ from model_check.findings.consequence import CONSEQUENCES, rank, risks_no_data
 from model_check.findings.promises import is_promise
 from model_check.findings.settings import SettingValue, changed_settings
 from model_check.findings.stall import PROGRESS
-from model_check.linearizability.judging import JudgedHistory, verdict_of, without_collection
+from model_check.linearizability.judging import JudgedHistory, verdict_of
+from model_check.support.garbage import without_garbage_collection
 from model_check.wire.files import check_wire_file
 from model_check.wire.report import WireVerdict
 from model_check.world.harness import UPGRADE, Harness
@@ -246,7 +247,7 @@ def run_and_check(
     world = None
     history = ended.wire.with_suffix(".history.ndjson")
     if harness.is_world:
-        with without_collection():
+        with without_garbage_collection():
             judged = judge_run(ended, harness, history, is_detailed=manner.is_detailed)
         found, reasons, reached, world = judged
         milestones = judged.world.milestones

@@ -21,7 +21,6 @@ from model_check.stepped.play.player import Played, Player
 from model_check.stepped.protocol.observed import AdapterReplay
 from model_check.stepped.setup import AdapterSetup
 from model_check.trace.verdict import TraceVerdict
-from spec.monitor.profiles import PAPER
 from spec.observation.extensions.disk import Acknowledged
 from tests.differential.harness import Comparison, assert_equal
 from tests.differential.local_adapter import LocalAdapter
@@ -100,7 +99,7 @@ def play(case: TraceCase) -> Played:
     # As on the command line: the options of the core are the adapter's to declare.
     space = Setup(bounds=Bounds(servers=bounds.servers, voters=bounds.voters), rules=True)
     setup = AdapterSetup(adapter=LocalAdapter.of(core), space=space)
-    return Player(setup.adapter, setup.space, PAPER).play(case.actions)
+    return Player(setup).play(case.actions)
 
 
 def by_play(played: Played) -> Accusation | None:

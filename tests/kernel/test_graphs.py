@@ -52,7 +52,9 @@ def test_a_long_cycle_needs_no_recursion() -> None:
     assert not components(MarkedGraph(len(states), states, np.roll(states, -1), states)).any()
 
 
-def test_the_fair_part_is_the_union_of_all_fair_strongly_connected_sets_of_edges() -> None:
+def test_the_fair_part_is_the_union_of_all_fair_strongly_connected_sets_of_edges(
+    monkeypatch,
+) -> None:
     sizes = set()
     for seed in range(80):
         graph = random_graph(seed, 4, 7)
@@ -60,7 +62,8 @@ def test_the_fair_part_is_the_union_of_all_fair_strongly_connected_sets_of_edges
         fair = (each for each in subsets if is_fair(each) and nx.is_strongly_connected(plain(each)))
         expected = {edge for each in fair for edge in each}
         for method in (by_networkx, by_compiled_code):
-            assert set(edges_of(fair_part(graph, CONDITIONS, method))) == expected
+            monkeypatch.setattr("model_check.kernel.graphs.fair_cycles.components", method)
+            assert set(edges_of(fair_part(graph, CONDITIONS))) == expected
         sizes.add(len(expected))
     assert sizes >= {0, 1, 2, 3}
 

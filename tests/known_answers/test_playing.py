@@ -114,7 +114,7 @@ def test_a_campaign(words, network, kind, walks, known, conversations):
 )
 def test_a_run_of_the_core_is_translated(words, network, kind, bounds, known, conversations):
     setup = setup_of(words, network=network)
-    with closing(Player(setup.adapter, setup.space, setup.profile)) as player:
+    with closing(Player(setup)) as player:
         played = player.play(*random_runs(kind, bounds, 1))
     known(*figures(played.coverage), digest(conversations[0].requests))
 
@@ -132,7 +132,7 @@ def test_a_run_of_the_core_is_translated(words, network, kind, bounds, known, co
 def test_the_runs_of_bugs_on_a_correct_implementation(words, features, known, conversations):
     """They are played by their goals, too. Its indexes differ from those of the core."""
     setup, lines = setup_of(words), []
-    with closing(Player(setup.adapter, setup.space, setup.profile)) as player:
+    with closing(Player(setup)) as player:
         for name in BUGS:
             if MUTANTS[name].bounds.needed_features <= features:
                 before = len(conversations[0].requests)

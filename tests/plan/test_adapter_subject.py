@@ -9,12 +9,10 @@ from types import SimpleNamespace
 
 import pytest
 
-from model_check.kernel.explore import without_garbage_collection
 from model_check.plan.adapter.declared import DeclaredSubject
 from model_check.plan.adapter.subject import adapter_subject
 from model_check.plan.consequences import with_consequences
 from model_check.plan.execution import run_plan
-from model_check.plan.garbage import MOST_GROWTH
 from model_check.plan.plan import SEARCHES, WITH_SIMULATIONS, estimated_seconds
 from model_check.plan.search import ExhaustiveSearch, RivalRuns, SimulatedRuns
 from model_check.raft.bounds import Bounds
@@ -26,6 +24,7 @@ from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.servers.shortcuts import Shortcuts
 from model_check.stepped.setup import AdapterSetup
 from model_check.support.deadline import Deadline
+from model_check.support.garbage import MOST_GROWTH, without_garbage_collection
 from spec.monitor.profiles import PAPER
 from spec.observation.key_value import KEY_VALUE
 from tests.support import in_process, odd_raft

@@ -422,7 +422,7 @@ def test_searches_leave_a_part_of_the_budget_to_the_consequences():
 def test_a_rule_that_is_violated_is_not_called_unjudged():
     unjudged = {"VOTE-SELF": ("gossip",), "VOTE-ONCE": ("gossip",)}
     setup = setup_of(mutant="self-vote-not-recorded")
-    with closing(Player(setup.adapter, setup.space, setup.profile)) as player:
+    with closing(Player(setup)) as player:
         played = player.take([Occur(1, ElectionTimeout())])
     result = ReplayResult.of(setup, player.reader, played.run, played.breach, unjudged)
     fault = SearchFinding(("VOTE-SELF",), 1, played.finding)

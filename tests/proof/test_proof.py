@@ -115,8 +115,9 @@ def test_the_command_reports_a_proof(capsys: pytest.CaptureFixture[str]) -> None
 # --- what is not ---------------------------------------------------------------------------------
 
 
-def test_a_wrong_obligation_is_unknown() -> None:
-    proof = prove([WRONG], jobs=1, strategies=SHORT)
+def test_a_wrong_obligation_is_unknown(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("model_check.proof.prove.STRATEGIES", SHORT)
+    proof = prove([WRONG], jobs=1)
     assert proof.verdict == "unknown"
     assert [each.name for each in proof.unknown] == ["lemma/wrong/0"]
 

@@ -67,8 +67,9 @@ def test_the_cost_of_a_stall_does_not_grow_with_the_distance_between_terms():
     assert heal(run, frozenset({3})).stall.timeouts < 20
 
 
-def test_servers_that_still_catch_up_when_the_steps_run_out_are_not_accused():
-    healing = heal(behind(30), most_steps=20)
+def test_servers_that_still_catch_up_when_the_steps_run_out_are_not_accused(monkeypatch):
+    monkeypatch.setattr("model_check.simulator.healing.phase.MOST_STEPS", 20)
+    healing = heal(behind(30))
     assert (healing.run.violated, healing.undecided) == (None, STILL_CATCHING_UP)
 
 

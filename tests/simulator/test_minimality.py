@@ -94,7 +94,7 @@ def test_a_run_whose_progress_stops():
 def test_a_played_run_in_which_each_action_is_followed_by_writes(is_misled, monkeypatch):
     bug = "truncate-without-conflict"
     setup = setup_of(f"core disk=async mutant={bug}")
-    with closing(Player(setup.adapter, setup.space, setup.profile)) as player:
+    with closing(Player(setup)) as player:
         as_played = player.play(recorded_runs()[bug]).finding
         if is_misled:  # to a run without that finding
             monkeypatch.setattr(
@@ -139,7 +139,7 @@ def test_a_run_does_not_count_as_minimal_after_too_many_hangs(forgotten_vote, mo
 
 def test_a_played_run_keeps_the_expiry_of_a_lease_that_bounded_clock_drift_demands():
     setup = setup_of("core reads=lease")
-    with closing(Player(setup.adapter, setup.space, setup.profile)) as player:
+    with closing(Player(setup)) as player:
         run = player.play(recorded_runs()["lease-not-protected"]).run
         actions = [
             *(it.action for it in run.moments),

@@ -319,8 +319,10 @@ def test_renamings_compose_and_form_a_group() -> None:
     steps = [each.step for each in arbitrary_facts()[1:9]]
     assert [renamed(step, group[0]) for step in steps] == steps
     for (one, other), step in zip(product(group, repeat=2), steps * 18, strict=True):
-        assert one.then(other) in group
-        assert renamed(renamed(step, one), other) == renamed(step, one.then(other))
+        values = tuple((old, other.value(new)) for old, new in one.values)
+        both = Renaming(tuple(map(other.node, one.nodes)), values)
+        assert both in group
+        assert renamed(renamed(step, one), other) == renamed(step, both)
 
 
 def test_different_values_have_different_texts() -> None:

@@ -58,7 +58,7 @@ def test_a_known_bug_is_found_behind_the_adapter(bug: str) -> None:
     bounds = MUTANTS[bug].bounds
     setup = setup_of(COMMAND, f"mutant={bug}", Bounds(servers=bounds.servers, voters=bounds.voters))
     plan = RunSelection(kinds=("mutants",), features=bounds.features, voters=bounds.voters)
-    with closing(Player(setup.adapter, setup.space, setup.profile)) as player:
+    with closing(Player(setup)) as player:
         breach = player.play(exposing_runs(plan, bounds.servers)[bug]).breach
     # Wrong members are reported before a quorum is counted by them.
     assert breach is not None

@@ -33,10 +33,10 @@ from model_check.stepped.play.selection import RunSelection, exposing_runs
 from model_check.stepped.play.shortening import confirmed_finding
 from model_check.stepped.play.similarity import most_similar
 from model_check.stepped.protocol.process import AdapterFailed
+from model_check.stepped.setup import AdapterSetup
 from model_check.stepped.vectors.bugs import BUGS
 from model_check.support.deadline import Deadline
 from raft_ref import AppendEntries, ElectionTimeout, Entry, RequestVoteReply
-from spec.monitor.profiles import PAPER
 from spec.monitor.run import rule_violations
 from tests.stepped.small import SAMPLE, escalating
 from tests.support.campaigns import REFERENCE, TOY, ballot, play_runs, sent, setup
@@ -143,9 +143,9 @@ def test_of_equally_similar_messages_the_last_is_found() -> None:
 def test_the_core_behind_an_adapter_takes_every_action_of_a_run() -> None:
     bounds = Bounds(servers=2, values=1)
     behind = replace(setup(REFERENCE).adapter, servers=2)
-    player = Player(behind, Setup(bounds=bounds, rules=True), PAPER)
+    player = Player(AdapterSetup(adapter=behind, space=Setup(bounds=bounds, rules=True)))
     try:
-        for run_of_core in cover(bounds).runs:
+        for run_of_core in cover(bounds):
             played = player.play(run_of_core)
             assert (played.coverage.left_out, played.finding) == (0, None)
             assert len(played.run.moments) == len(run_of_core)
@@ -159,7 +159,7 @@ def test_messages_ahead_of_the_wanted_one_are_lost_first() -> None:
         Occur(1, ElectionTimeout()),
         Occur(1, ElectionTimeout()),
     ]
-    player = Player(setup(TOY, "fifo").adapter, setup(TOY, "fifo").space, PAPER)
+    player = Player(setup(TOY, "fifo"))
     try:
         before = player.play(actions).run
         second = before.moments[1].outcome
@@ -287,7 +287,9 @@ def test_an_adapter_that_exits_on_a_reset_is_at_fault(capsys: pytest.CaptureFixt
 def test_a_fault_between_two_runs_is_the_adapters(
     fault: str, reason: str, answer: str | None
 ) -> None:
-    player = Player(setup((*MISBEHAVING, fault)).adapter, Setup(bounds=Bounds()), PAPER)
+    player = Player(
+        AdapterSetup(adapter=setup((*MISBEHAVING, fault)).adapter, space=Setup(bounds=Bounds()))
+    )
     player.take([Occur(1, ElectionTimeout())])  # and no delivery
     with pytest.raises(AdapterFailed) as failed:
         player.play([])
@@ -304,7 +306,7 @@ def test_a_violation_in_the_initial_state_is_a_finding() -> None:
 
 
 def test_a_violation_that_does_not_occur_again_is_the_adapters_fault() -> None:
-    player = Player(setup(TOY).adapter, setup(TOY).space, PAPER)
+    player = Player(setup(TOY))
     timeout = player.play([Occur(1, ElectionTimeout())]).run
     with pytest.raises(AdapterFailed, match="but not when it was played again"):
         confirmed_finding(
@@ -317,7 +319,7 @@ def test_a_violation_that_does_not_occur_again_is_the_adapters_fault() -> None:
 @pytest.mark.expensive
 def test_a_violation_of_one_process_alone_is_the_adapters_fault(tmp_path: Path) -> None:
     command = (*MISBEHAVING, "falls-in-the-first-process", str(tmp_path / "was"))
-    player = Player(setup(command).adapter, setup(command).space, PAPER)
+    player = Player(setup(command))
     with pytest.raises(AdapterFailed, match="the servers are not deterministic") as failed:
         confirmed_finding(player, player.play([Occur(1, ElectionTimeout())] * 2).finding)
     player.close()

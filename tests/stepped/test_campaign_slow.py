@@ -52,11 +52,10 @@ def test_a_cover_takes_every_local_step_in_runs_that_are_possible() -> None:
     explored, covered = Recording(bounds), Recording(bounds)
     explore(InternedSystem(raft_system(explored, Replayable(), ())))
     runs = cover(bounds)
-    for each in runs.runs:
+    for each in runs:
         assert replay(raft_system(covered, Replayable(), ()), each).not_enabled is None
     assert covered.distinct_steps() == explored.distinct_steps()
-    assert runs.steps == len(explored.distinct_steps())
-    assert all(len(one) >= len(other) for one, other in pairwise(runs.runs))
+    assert all(len(one) >= len(other) for one, other in pairwise(runs))
 
 
 @pytest.mark.parametrize(

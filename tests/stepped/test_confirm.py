@@ -32,7 +32,7 @@ def setup_of(*fault):
 
 
 def player_of(setup):
-    return closing(Player(setup.adapter, setup.space, setup.profile))
+    return closing(Player(setup))
 
 
 def by_a_run_of_the_core(setup):

@@ -33,7 +33,6 @@ from model_check.stepped.protocol.replies import (
 from model_check.stepped.protocol.states import StatePart
 from model_check.stepped.setup import AdapterSetup, unjudged
 from raft_ref import Apply, Entry
-from spec.monitor.profiles import PAPER
 from tests.support.paths import TESTS
 
 TOY = TESTS / "peers" / "toy" / "adapter.py"
@@ -51,7 +50,7 @@ def playing(adapter: Path, **options: str) -> Iterator[tuple[AdapterSetup, Playe
         ),
         space=Setup(bounds=Bounds(), rules=True),
     )
-    player = Player(setup.adapter, setup.space, PAPER)
+    player = Player(setup)
     try:
         yield setup, player
     finally:

@@ -44,7 +44,7 @@ def test_a_correct_use_of_the_disk_conforms(options: dict[str, str]) -> None:
 @pytest.mark.parametrize("bug", BUGS)
 def test_each_misuse_of_the_disk_breaks_its_rule(bug: str) -> None:
     chosen = setup(COMMAND, mutant=bug)
-    with closing(Player(chosen.adapter, chosen.space, chosen.profile)) as player:
+    with closing(Player(chosen)) as player:
         features, number = MUTANTS[bug].bounds.features, EXPOSED_BY.get(bug, 0)
         kind = "snapshots" if features else "partitions"
         breach = player.play(SeededRun(kind, 0, number)).breach

@@ -38,6 +38,6 @@ def test_a_correct_implementation_passes(words, features):
     setup = setup_of(words)
     playable = [name for name in BUGS if MUTANTS[name].bounds.needed_features <= features]
     assert playable
-    with closing(Player(setup.adapter, setup.space, setup.profile)) as player:
+    with closing(Player(setup)) as player:
         for name in playable:
             assert player.play(recorded_runs()[name], is_known=True).finding is None, name

@@ -25,7 +25,6 @@ from raft_ref import (
     RequestVote,
     RequestVoteReply,
 )
-from spec.monitor.profiles import PAPER
 from tests.stepped.test_adapter_follower_reads import OWN_KINDS
 from tests.stepped.test_adapter_snapshots_reads import CHUNKING
 from tests.support.campaigns import TOY, setup
@@ -33,7 +32,7 @@ from tests.support.campaigns import TOY, setup
 
 def on_toy(*actions: RaftAction, asks_for_leader: bool = False) -> Played:
     toy = setup(TOY, "fifo")
-    with closing(Player(toy.adapter, toy.space, PAPER, asks_for_leader=asks_for_leader)) as player:
+    with closing(Player(toy, asks_for_leader=asks_for_leader)) as player:
         return player.play(actions)
 
 
@@ -88,7 +87,7 @@ def test_the_delivery_of_a_snapshot_goes_on_until_the_follower_has_it(sends: str
         Deliver(snapshot),
     ]
     chunking = setup(CHUNKING, sends=sends)
-    with closing(Player(chunking.adapter, chunking.space, PAPER)) as player:
+    with closing(Player(chunking)) as player:
         played = player.play(actions)
     assert (played.finding, played.coverage.left_out) == (None, 0)
     assert played.coverage.reached["snapshot_installed"] == len(played.run.moments)
@@ -112,7 +111,7 @@ def test_a_read_index_is_delivered_in_a_kind_of_the_implementation() -> None:
         Deliver(ReadIndexReply(source=1, destination=3, term=1, id=1, index=1)),
     ]
     own = setup(OWN_KINDS, reads="index", follower_reads="true")
-    with closing(Player(own.adapter, own.space, PAPER)) as player:
+    with closing(Player(own)) as player:
         last = player.play(actions).run.moments[-1].action
     assert isinstance(last, Deliver)
     assert (last.message.kind, last.message.destination) == ("MsgReadIndexResp", 3)

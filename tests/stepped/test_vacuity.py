@@ -29,9 +29,9 @@ from model_check.stepped.play.campaign import run_campaign
 from model_check.stepped.play.player import Player
 from model_check.stepped.play.selection import RunSelection, exposing_runs
 from model_check.stepped.play.translation import MOST_UNKNOWN
+from model_check.stepped.setup import AdapterSetup
 from raft_ref import AppendEntries, ClientRequest, ElectionTimeout, RequestVote, RequestVoteReply
 from spec.milestones import DESCRIPTIONS
-from spec.monitor.profiles import PAPER
 from spec.observation.evidence import MESSAGE_EVIDENCE
 from spec.rules import RULES
 from tests.support.campaigns import REFERENCE, TOY, play_runs, setup
@@ -55,7 +55,7 @@ def playing(command: tuple[str, ...], servers: int = 3, bug: str = "") -> Iterat
     one = setup(command, bug=bug) if bug else setup(command)
     bounds = replace(one.space.bounds, servers=servers)
     adapter, space = replace(one.adapter, servers=servers), replace(one.space, bounds=bounds)
-    player = Player(adapter, space, PAPER)
+    player = Player(AdapterSetup(adapter=adapter, space=space))
     try:
         yield player
     finally:
@@ -437,7 +437,7 @@ def test_an_unknown_message_is_delivered_again_only_if_it_is_sent_again() -> Non
 def test_a_delivered_message_is_counted_as_gone_not_as_unmatched() -> None:
     run, once = recorded_runs()["log-not-persisted"], setup(TOY, "once")
     first = next(each for each in run if isinstance(each, Deliver))
-    with closing(Player(once.adapter, once.space, PAPER)) as player:
+    with closing(Player(once)) as player:
         cover = player.play([first, *run[: run.index(first)], first, first]).coverage
     assert (cover.deliveries, cover.deliveries_left_out, cover.deliveries_gone) == (3, 2, 1)
 

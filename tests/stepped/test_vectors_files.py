@@ -48,7 +48,7 @@ def test_the_traces_are_read_as_the_runs_that_they_were_made_of(
     suite: Suite, tmp_path: Path
 ) -> None:
     (tmp_path / "trace.json").write_bytes(suite.texts["trace.json"])
-    runs = zip(suite.traces.cases, cover(TINY).runs, strict=True)
+    runs = zip(suite.traces.cases, cover(TINY), strict=True)
     assert list(read_traces(tmp_path, 2)) == [run for _, run in runs]
 
 

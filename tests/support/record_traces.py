@@ -21,7 +21,7 @@ from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.observed import AdapterReplay
 from model_check.stepped.protocol.process import STEP_TIMEOUT
 from model_check.stepped.protocol.schedule import local_event
-from spec.monitor.profiles import PAPER
+from model_check.stepped.setup import AdapterSetup
 from tests.support.seeded_runs import random_runs
 from tests.support.trace_writer import AnyStep, recorded
 
@@ -31,7 +31,7 @@ DIRECTORY = Path(__file__).parents[1] / "traces"
 def record(command: tuple[str, ...], actions: list[RaftAction]) -> Iterator[bytes]:
     """The lines of the trace of a run that is played on an adapter."""
     adapter = Adapter(command=command, servers=3, step_timeout=STEP_TIMEOUT)
-    player = Player(adapter, Setup(bounds=Bounds(servers=3)), PAPER)
+    player = Player(AdapterSetup(adapter=adapter, space=Setup(bounds=Bounds(servers=3))))
     try:
         run = player.play(actions).run
         hidden = player.reader.hidden

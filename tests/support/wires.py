@@ -10,12 +10,12 @@ from random import Random
 
 import msgspec
 
-from model_check.linearizability.judging import without_collection
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.most_general import MostGeneralNode
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.runs.stored import kept_actions
+from model_check.support.garbage import without_garbage_collection
 from model_check.wire.format import WireRecord
 from model_check.wire.verdict import check_wire
 from spec.most_general.scope import Scope
@@ -192,7 +192,7 @@ def accused_in(batch, runs=BATCH):
     and is projected once."""
     subject, accused, reached = subject_of(batch), [], Counter()
     start = runs_of(subject, batch)
-    with without_collection():
+    with without_garbage_collection():
         for seed in range(batch * BATCH, batch * BATCH + runs):
             is_long = seed % 5 == 0 or subject.startswith("general")
             verdict = verdict_on(subject, seed, 200 if is_long else 50, start)

@@ -152,7 +152,7 @@ def test_each_judge_has_a_replay(found, command, shown, harness, answer):
 @pytest.mark.parametrize("found", [given(script=two_leaders), given(("history", [WRITE, STALE]))])
 def test_a_worker_can_send_the_evidence_of_a_finding(found, tmp_path):
     program = recorded_program(tmp_path / "program", {0: found})
-    findings = run_and_check(Harness.of(program), 0, tmp_path, frozenset()).findings
+    findings = run_and_check(Harness((str(program),)), 0, tmp_path, frozenset()).findings
     assert findings
     assert pickle.loads(pickle.dumps(findings)) == findings  # noqa: S301
 
@@ -221,9 +221,9 @@ def test_a_limit_hides_no_later_finding(checked):
 def test_a_limit_fails_only_if_the_base_makes_progress(base_stalls, tmp_path):
     stalling = recorded_program(tmp_path / "stalling", {"other": given(limit())})
     program = stalling if base_stalls else recorded_program(tmp_path / "b", {})
-    base = ThreadedBase("base", Harness.of(program))
+    base = ThreadedBase("base", Harness((str(program),)))
     runs = search.ThreadedSearch(
-        harness=Harness.of(stalling), unusual=frozenset(), runs=2, base=base, keep=tmp_path
+        harness=Harness((str(stalling),)), unusual=frozenset(), runs=2, base=base, keep=tmp_path
     )
     outcome = search.search_runs(runs, Deadline())
     assert (len(outcome.causes), len(outcome.limits)) == (not base_stalls, base_stalls)

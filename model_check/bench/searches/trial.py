@@ -16,7 +16,6 @@ from typing import Any, cast
 from model_check.bench.searches.clock import ProcessorClock
 from model_check.bench.searches.targets import BenchTarget, credited_bug, is_drawn
 from model_check.findings.signature import Baseline, Signature
-from model_check.kernel.explore import without_garbage_collection
 from model_check.output.report import Duration, ReportPart
 from model_check.simulator.against.comparison import BaseComparison, RunComparison
 from model_check.simulator.against.replay import Occurrence
@@ -27,6 +26,7 @@ from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.protocol.settings import SettingPart
 from model_check.stepped.servers.against import AdapterBuild
 from model_check.support.deadline import OutOfTime
+from model_check.support.garbage import without_garbage_collection
 from spec.properties import PROPERTY_NAMES
 
 POLL = 0.5

@@ -37,12 +37,12 @@ from model_check.kernel.explore import (
     Exploration,
     Figures,
     verdict,
-    without_garbage_collection,
 )
 from model_check.kernel.forgetting import DropPolicy
 from model_check.kernel.network import Q
 from model_check.kernel.node import M
 from model_check.kernel.system import System
+from model_check.support.garbage import without_garbage_collection
 from model_check.support.machine import cores
 from model_check.support.stop_reason import StopReason, out_of_states
 from model_check.support.worker_processes import LOSS, WorkerLost

@@ -16,13 +16,13 @@ a natural number cannot only fall     ``Streett(request=falls, response=rises)``
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 
 import numpy as np
 
 from model_check.kernel.graphs.components import components
-from model_check.kernel.graphs.graph import IntVector, MarkedGraph
+from model_check.kernel.graphs.graph import MarkedGraph
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -42,14 +42,10 @@ class Streett:
         return not is_requested or bool(marks & self.response)
 
 
-def fair_part(
-    graph: MarkedGraph,
-    conditions: Sequence[Streett],
-    components_of: Callable[[MarkedGraph], IntVector] = components,
-) -> MarkedGraph:
+def fair_part(graph: MarkedGraph, conditions: Sequence[Streett]) -> MarkedGraph:
     """The edges that lie on a cycle, not necessarily a simple one, that meets all conditions."""
     while len(graph):
-        component = components_of(graph)
+        component = components(graph)
         graph = graph.only(component[graph.sources] == component[graph.targets])
         of_edge = component[graph.sources]
         marks = np.zeros(graph.size, np.int64)

@@ -17,15 +17,7 @@ from typing import Generic, cast
 
 from model_check.kernel.actions import Deliver
 from model_check.kernel.contracts import ContractError
-from model_check.kernel.explore import (
-    UNLIMITED,
-    Budget,
-    Exploration,
-    Figures,
-    ignore,
-    verdict,
-    without_garbage_collection,
-)
+from model_check.kernel.explore import UNLIMITED, Budget, Exploration, Figures, ignore, verdict
 from model_check.kernel.interning import InternedSystem
 from model_check.kernel.monitor import Violation
 from model_check.kernel.network import Network, Q
@@ -41,6 +33,7 @@ from model_check.kernel.symbolic.links import LOSS
 from model_check.kernel.symbolic.runs import run_within
 from model_check.kernel.system import System
 from model_check.support.deadline import REPLAY_GRACE
+from model_check.support.garbage import without_garbage_collection
 from model_check.support.machine import describe_memory_limit, memory_limit, memory_used
 from model_check.support.stop_reason import out_of_states
 from spec.property_forms import E, H, O, S

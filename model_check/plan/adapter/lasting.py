@@ -20,7 +20,6 @@ from model_check.encoding.messages import AdapterMessage
 from model_check.findings.availability import AvailabilityLimit
 from model_check.findings.lasting_fault import SURVIVES
 from model_check.findings.stall import PROGRESS
-from model_check.kernel.explore import without_garbage_collection
 from model_check.plan.adapter.results import confirmed_search_finding
 from model_check.plan.results import SearchFinding, SearchResult
 from model_check.plan.search import LastingFaultRuns
@@ -42,6 +41,7 @@ from model_check.stepped.schedules.limits import limit_in
 from model_check.stepped.servers.adapter import MOST_REFUSED_SETTINGS, AdapterServers
 from model_check.stepped.servers.settings import uniform_settings
 from model_check.support.deadline import Deadline
+from model_check.support.garbage import without_garbage_collection
 
 _Trial: TypeAlias = tuple[AdapterServers, Scenario]
 

@@ -267,12 +267,6 @@ def construct(machine: SymbolicMachine, kind: type, arguments: SymArguments) -> 
     """An instance of a dataclass or a named tuple."""
     require_readable(kind)
     declared = _constructor(kind, getattr_static(kind, "__init__"))
-    return _initialized(machine, kind, declared, arguments)
-
-
-def _initialized(
-    machine: SymbolicMachine, kind: type, declared: Signature, arguments: SymArguments
-) -> SymObject:
     positional = fixed(arguments.positional)
     try:
         given = declared.bind(None, *positional, **arguments.keywords).arguments  # type: ignore[misc]

@@ -20,7 +20,7 @@ from model_check.findings.promises import broken_promises, is_promise
 from model_check.findings.signature import Signature
 from model_check.findings.stall import PROGRESS, Stall
 from model_check.kernel.monitor import TOTALITY
-from model_check.simulator.healing.phase import heal
+from model_check.simulator.healing.phase import heal_again
 from model_check.simulator.move_removal import kind_of_message
 from model_check.simulator.run import Run, RunMove, SentMessage
 from model_check.simulator.run_checker import RunChecker
@@ -161,14 +161,8 @@ class TolerantReplay:
         stall = self.occurrence.stall
         assert stall is not None
         if self.run.failure is None:
-            self.run = heal(
-                self.run,
-                stall.down,
-                workload=stall.workload,
-                fault=stall.fault,
-                is_reported=self._stalls_alike if self.is_impatient else None,
-                before_each=self._before_each,
-            ).run
+            is_reported = self._stalls_alike if self.is_impatient else None
+            self.run = heal_again(self.run, stall, self._before_each, is_reported=is_reported).run
         return [*filter(None, [self.run.ending])]
 
     def _stalls_alike(self, run: Run[Any]) -> bool:

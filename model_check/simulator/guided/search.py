@@ -22,7 +22,6 @@ from typing import Generic, NamedTuple, cast
 
 from model_check.findings.promises import BrokenPromise
 from model_check.findings.stall import PROGRESS
-from model_check.kernel.explore import without_garbage_collection
 from model_check.raft.custom_events import LASTING_EVENTS, custom_event_in
 from model_check.raft.situations import Detailed, Situation
 from model_check.simulator.chooser import ChosenMoves
@@ -45,6 +44,7 @@ from model_check.simulator.rarity import Rarity
 from model_check.simulator.run import Run, RunMove
 from model_check.simulator.servers import MessageT, Servers
 from model_check.simulator.situation_observer import SituationObserver
+from model_check.support.garbage import without_garbage_collection
 from raft_ref import (
     ChangeRefused,
     ElectionTimeout,
@@ -127,6 +127,11 @@ class SearchCoverage:
     accepted: set[int] = field(default_factory=set)
     """The indexes of the baseline's entries that have covered a violation."""
 
+    def add_ended(self, run: Run[MessageT], since: int = 0) -> None:
+        """Add the undecided rules and the sizes of ``run``, whose moves are new from ``since``."""
+        self.undecided |= run.checker.rules.undecided
+        self.extent = greatest([self.extent, extent_of(run, since)])
+
 
 class NextRun(NamedTuple, Generic[MessageT]):
     """A run to take, with its limits and the size of its burst."""
@@ -200,8 +205,7 @@ class GuidedSearch(Generic[MessageT]):
             names = (name for name in run.servers.custom_events if name not in LASTING_EVENTS)
             coverage.custom_events.update(dict.fromkeys(names, 0))
             self._go_on(*plan)
-            coverage.undecided |= run.checker.rules.undecided
-            coverage.extent = greatest([coverage.extent, extent_of(run, since)])
+            coverage.add_ended(run, since)
             if self._healer is not None and run.violated is None:
                 self._offer(run, self._healer)
             yield run

@@ -63,7 +63,6 @@ def heal(
     is_reported: Callable[[Run[MessageT]], bool] | None = None,
     trusts_fingerprints: bool = False,
     before_each: Callable[[], None] = lambda: None,
-    most_steps: int = MOST_STEPS,
 ) -> Healing[MessageT]:
     """Heal a copy of ``run``, which must be able to take steps, and afterwards needs `Run.resume`.
 
@@ -90,7 +89,7 @@ def heal(
     ends_at_cycle = trusts_fingerprints or run.servers.is_white_box
 
     def phase(start: Run[MessageT], chosen: HealingWorkload) -> Healing[MessageT]:
-        given = down, chosen, before_each, most_steps
+        given = down, chosen, before_each, MOST_STEPS
         healing = PhaseHealer(start, *given).result(ends_at_cycle, is_reported)
         if not (pulling := exemptions.possibly_pulling(healing.run)):
             return healing
@@ -110,13 +109,35 @@ def heal(
     return healing
 
 
+def heal_again(
+    run: Run[MessageT],
+    stall: Stall,
+    before_each: Callable[[], None],
+    *,
+    is_brief: bool = False,
+    is_reported: Callable[[Run[MessageT]], bool] | None = None,
+) -> Healing[MessageT]:
+    """Give ``run`` a healing phase with the stopped servers, workload and fault of ``stall``.
+
+    With ``is_brief``, the phase ends once the reported states recur or any stall is likely, so a
+    whole phase must confirm the final result. For ``is_reported``, see `heal`.
+    """
+    return heal(
+        run,
+        stall.down,
+        workload=stall.workload,
+        fault=stall.fault,
+        is_reported=(lambda _: True) if is_brief else is_reported,
+        trusts_fingerprints=is_brief,
+        before_each=before_each,
+    )
+
+
 def with_phase_of(
     stall: Stall | None, run: Run[MessageT], before_each: Callable[[], None] = lambda: None
 ) -> Run[MessageT]:
-    """Return ``run`` after a healing phase with the stopped servers and the workload of ``stall``.
-    Without a stall, or if ``run`` already violates something, return it unchanged."""
+    """Return ``run`` after a healing phase like that of ``stall``. Without a stall, or if ``run``
+    already violates something, return it unchanged."""
     if stall is None or run.violated is not None:
         return run
-    return heal(
-        run, stall.down, workload=stall.workload, fault=stall.fault, before_each=before_each
-    ).run
+    return heal_again(run, stall, before_each).run

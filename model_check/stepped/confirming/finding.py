@@ -90,11 +90,17 @@ def cut_after(run: AdapterReplay, breach: RuleViolation) -> AdapterReplay:
     return replace(run, moments=run.moments[: breach.action], violation=violation, not_enabled=None)
 
 
-def monitored_steps(run: AdapterReplay) -> Iterator[MonitoredStep | None]:
-    """The steps of a run as the rules see them; None for a loss or a failure."""
-    for moment in run.moments:
+def taken_steps(run: AdapterReplay) -> Iterator[tuple[int, MonitoredStep, bool]]:
+    """Yield each step of a run with the number of its action, and whether its server has failed.
+    The loss of a message is no step."""
+    for number, moment in enumerate(run.moments, start=1):
         happened = local_event(moment.action)
-        if happened is None or moment.outcome is None or moment.outcome.failure is not None:
-            yield None
-        else:
-            yield in_core_terms(step_of(moment, happened[1]))
+        if happened is not None and moment.outcome is not None:
+            step = in_core_terms(step_of(moment, happened[1]))
+            yield number, step, moment.outcome.failure is not None
+
+
+def monitored_steps(run: AdapterReplay) -> Iterator[MonitoredStep | None]:
+    """The step of each action as the rules see it; None for a loss or a failure."""
+    steps = {number: step for number, step, has_failed in taken_steps(run) if not has_failed}
+    return map(steps.get, range(1, len(run.moments) + 1))

@@ -13,13 +13,13 @@ from typing import NamedTuple, TypeAlias
 from model_check.findings.monitor import BaselineMonitor
 from model_check.kernel.counterexample import replay
 from model_check.raft.bounds import Bounds
-from model_check.raft.monitored import step_of
+from model_check.stepped.confirming.finding import taken_steps
 from model_check.stepped.confirming.losses import RunLosses
 from model_check.stepped.confirming.memoized_monitor import MemoizedMonitor
 from model_check.stepped.confirming.reader import StepReader
 from model_check.stepped.confirming.servers import AdapterNode, adapter_system
 from model_check.stepped.confirming.signatures import signatures_at_end
-from model_check.stepped.confirming.step import can_occur, in_core_terms
+from model_check.stepped.confirming.step import can_occur
 from model_check.stepped.coverage import Coverage
 from model_check.stepped.protocol.observed import (
     AdapterEvent,
@@ -28,7 +28,7 @@ from model_check.stepped.protocol.observed import (
     Arrival,
     ObservedState,
 )
-from model_check.stepped.protocol.schedule import AdapterAction, local_event
+from model_check.stepped.protocol.schedule import AdapterAction
 from model_check.stepped.setup import AdapterSetup, judgeable, with_features
 from raft_ref import NodeId
 from spec.monitor.run import RuleViolation
@@ -62,12 +62,9 @@ def _with_rules(setup: AdapterSetup, reader: StepReader, run: AdapterReplay) -> 
     rules = MemoizedMonitor(run.initial, setup.checker(reader.hidden))
     baseline_monitor = BaselineMonitor(setup.baseline, reader.servers)
     breach = None
-    for number, moment in enumerate(run.moments, start=1):
-        if (happened := local_event(moment.action)) is None or moment.outcome is None:
-            continue
-        step = in_core_terms(step_of(moment, happened[1]))
+    for number, step, has_failed in taken_steps(run):
         baseline_monitor.add(step)
-        is_checked = setup.space.rules and moment.outcome.failure is None
+        is_checked = setup.space.rules and not has_failed
         for rule, how in rules.observe(step) if is_checked else ():
             if not baseline_monitor.accepts_breach(rule, how) and breach is None:
                 breach = RuleViolation(number, step.node, rule, how)

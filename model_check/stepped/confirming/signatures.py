@@ -12,13 +12,10 @@ from model_check.findings.promises import PromiseViolation
 from model_check.findings.signature import RunSignatures, Signature
 from model_check.findings.stall import Stall
 from model_check.kernel.monitor import TOTALITY, Violation
-from model_check.raft.monitored import step_of
 from model_check.simulator.consequences.dependence import earlier_corruption
 from model_check.stepped.confirming.failures import failure_label
-from model_check.stepped.confirming.finding import ReplayedViolation, monitored_steps
-from model_check.stepped.confirming.step import in_core_terms
+from model_check.stepped.confirming.finding import ReplayedViolation, monitored_steps, taken_steps
 from model_check.stepped.protocol.observed import AdapterReplay
-from model_check.stepped.protocol.schedule import local_event
 from spec.monitor.checker import RuleChecker
 from spec.monitor.run import RuleViolation, RunMonitor
 
@@ -47,12 +44,9 @@ def signatures_in(
     monitor = BaselineMonitor((), len(run.initial))
     breaches = []
     own = list[Signature]()
-    for number, moment in enumerate(run.moments, start=1):
-        if (happened := local_event(moment.action)) is None or moment.outcome is None:
-            continue
-        step = in_core_terms(step_of(moment, happened[1]))
+    for number, step, has_failed in taken_steps(run):
         monitor.add(step)
-        for rule, how in rules.observe(step) if moment.outcome.failure is None else ():
+        for rule, how in () if has_failed else rules.observe(step):
             breach = RuleViolation(number, step.node, rule, how)
             breaches.append((breach, monitor.of_breach(rule, how)))
         if corruption is not None and number == corruption[0]:

@@ -283,15 +283,7 @@ def _play(job: Job, player: Player, before_each: Callable[[], None] = lambda: No
 
 def player_for(setup: AdapterSetup, kind: type[AdapterServers] = AdapterServers) -> Player:
     """The player of a campaign, on servers of this ``kind``."""
-    return Player(
-        setup.adapter,
-        setup.space,
-        setup.profile,
-        asks_for_leader=True,
-        baseline=setup.baseline,
-        base=setup.base,
-        kind=kind,
-    )
+    return Player(setup, asks_for_leader=True, kind=kind)
 
 
 # --- what was found ------------------------------------------------------------------------------

@@ -24,12 +24,9 @@ from typing import TypeAlias, cast
 
 from model_check.encoding.messages import AdapterMessage
 from model_check.findings.promises import is_promise
-from model_check.findings.signature import Baseline
 from model_check.kernel.actions import Occur
 from model_check.kernel.counterexample import Replay
-from model_check.raft.check import Setup
 from model_check.raft.system import RaftAction
-from model_check.simulator.against.comparison import BaseComparison
 from model_check.simulator.choosers.custom import CustomEventMixer
 from model_check.simulator.choosers.phases.kinds import SeededRun
 from model_check.simulator.consequences.guides import GuideFollower, guide_for
@@ -47,7 +44,6 @@ from model_check.stepped.play.pulling import cause_divergence, has_pulled
 from model_check.stepped.play.recording import RecordingDriver
 from model_check.stepped.play.selection import SelectedRun
 from model_check.stepped.play.translation import Translation, may_wait
-from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.observed import AdapterMoment, AdapterReplay
 from model_check.stepped.protocol.schedule import AdapterAction
 from model_check.stepped.servers.adapter import AdapterServers
@@ -57,7 +53,6 @@ from raft_ref.events import ExtensionEvent
 from raft_ref.features import events_of
 from raft_ref.messages import BasicMessage, ReadMessage
 from spec.milestones import RaftMilestone
-from spec.monitor.profiles import Profile
 from spec.monitor.run import MonitoredStep, RuleViolation
 from spec.observation.extensions.disk import from_durable_state
 from spec.properties import RaftStep
@@ -93,13 +88,9 @@ class Player:
 
     def __init__(
         self,
-        adapter: Adapter,
-        space: Setup,
-        profile: Profile,
+        setup: AdapterSetup,
         *,
         asks_for_leader: bool = False,
-        baseline: Baseline = (),
-        base: BaseComparison | None = None,
         kind: type[AdapterServers] = AdapterServers,
     ) -> None:
         """With ``asks_for_leader``, a client sends a command to each non-leader at the end of a
@@ -108,11 +99,8 @@ class Player:
         In runs of the core, clients send commands only to leaders, so redirections would never be
         observed.
         """
-        bounds = replace(space.bounds, servers=adapter.servers, voters=adapter.voters)
-        space = replace(space, bounds=bounds)
-        setup = AdapterSetup(
-            adapter=adapter, space=space, profile=profile, baseline=baseline, base=base
-        )
+        bounds = replace(setup.space.bounds, servers=setup.adapter.servers)
+        setup = replace(setup, space=replace(setup.space, bounds=bounds))
         self._asks_for_leader = asks_for_leader
         self._kind = kind
         self._servers: AdapterServers | None = kind(setup)

@@ -129,7 +129,7 @@ def jobs(selection: RunSelection, servers: int, deadline: Deadline | None = None
                     covering = cover(
                         selection.cover_bounds(selection.voters or servers), deadline=deadline
                     )
-                yield from _in_jobs(kind, covering.runs)
+                yield from _in_jobs(kind, covering)
             case _:
                 for first in range(0, selection.walks, JOB):
                     numbers = range(first, min(first + JOB, selection.walks))

@@ -125,7 +125,7 @@ def play_schedule(setup: AdapterSetup, schedule: TextSchedule) -> PlayedSchedule
     Raises:
         AdapterFailed: if the adapter is at fault.
     """
-    with closing(Player(setup.adapter, setup.space, setup.profile)) as player:
+    with closing(_player_for(setup)) as player:
         played = play_on(player, setup, schedule)
         for finding in played.replay.findings:
             player.confirm(finding.run)
@@ -134,8 +134,13 @@ def play_schedule(setup: AdapterSetup, schedule: TextSchedule) -> PlayedSchedule
 
 def play_once(setup: AdapterSetup, schedule: TextSchedule) -> PlayedSchedule:
     """Like `play_schedule`, but do not confirm a finding on a new process."""
-    with closing(Player(setup.adapter, setup.space, setup.profile)) as player:
+    with closing(_player_for(setup)) as player:
         return play_on(player, setup, schedule)
+
+
+def _player_for(setup: AdapterSetup) -> Player:
+    """Return a player that passes over no accepted or old violation: a schedule must show it."""
+    return Player(replace(setup, baseline=(), base=None))
 
 
 def play_on(player: Player, setup: AdapterSetup, schedule: TextSchedule) -> PlayedSchedule:

@@ -148,8 +148,7 @@ def _move(
     if number is None or number >= len(sent) or sent[number].link[1] != part.node:
         raise AdapterProtocolError("no such message was sent to that server")
     message = sent[number]
-    links = run.links
-    if run.network != "replayable" and (not links.is_pending(message) or links.ahead_of(message)):
+    if not run.can_arrive(message):
         raise AdapterProtocolError(f"that message cannot come next on a {run.network} network")
     if part.lose is not None and run.network != "fifo":
         raise AdapterProtocolError("only a fifo network has moves that lose messages")

@@ -18,7 +18,6 @@ from model_check.encoding.messages import AdapterMessage
 from model_check.encoding.values import age_part
 from model_check.raft.check import Setup
 from model_check.simulator.guided.continuing import ContinuingSearch
-from model_check.simulator.guided.extent import extent_of, greatest
 from model_check.simulator.guided.large import Stratum
 from model_check.simulator.run import Run
 from model_check.simulator.situation_observer import SituationObserver
@@ -205,8 +204,7 @@ class SimulationSearch(ContinuingSearch[AdapterMessage]):
                 self._note_step(step, situation)
                 self._note_milestones(milestones, step, len(run.moves))
         coverage.runs += 1
-        coverage.undecided |= run.checker.rules.undecided
-        coverage.extent = greatest([coverage.extent, extent_of(run, 0)])
+        coverage.add_ended(run)
         if (phase := returned.heal) and self._healer and run.violated is None:
             self._healer.heal_once(run, phase.without.intersection(run.nodes), phase.workload)
         return run

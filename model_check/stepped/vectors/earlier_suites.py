@@ -139,7 +139,7 @@ class _CaseCheck:
     def gaps(self, on_progress: Callable[[Figures], None]) -> Iterator[Problem]:
         """The local steps within the bounds that lack a case; after `wrong_details`."""
         maker = self._makers[cluster_of(self._bounds)]
-        runs = cover(self._bounds, on_progress).runs
+        runs = cover(self._bounds, on_progress)
         missing = {maker.name(taken) for run in runs for taken in maker.taken(run)}
         for case in self._steps.cases[: self._steps.counts.covering]:
             assert isinstance(case, StepCase)

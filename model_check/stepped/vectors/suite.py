@@ -86,7 +86,7 @@ def make_suite(bounds: Bounds, on_progress: Callable[[Figures], None] = ignore) 
     """Make the cases that cover the local steps of the core within ``bounds``."""
     cases = _Cases()
     makers = Memo(CaseMaker)
-    for run in cover(bounds, on_progress).runs:
+    for run in cover(bounds, on_progress):
         cases.add(makers[cluster_of(bounds)], run)
     covering = len(cases.steps), len(cases.traces)
     for name, bug in bugs_within(bounds).items():

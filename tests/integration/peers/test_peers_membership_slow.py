@@ -18,6 +18,7 @@ from model_check.stepped.play.selection import RunSelection, jobs
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.schedules.interpreter import PlayedSchedule
 from model_check.stepped.self_test.checks import self_test
+from model_check.stepped.setup import AdapterSetup
 from spec.monitor.profiles import ETCD
 from tests.support.paths import FINDINGS, PEERS
 from tests.support.peers import OF_MEMBERSHIP, Build, diagnoses, explore, options_in, play
@@ -46,7 +47,8 @@ def scheduled(name: str, command: tuple[str, ...], setting: str = "") -> PlayedS
 
 def random_runs(behind: Adapter, walks: int) -> Iterator[tuple[Played, Iterable[bytes]]]:
     """Played runs with changes, each with its trace."""
-    with closing(Player(behind, Setup(bounds=Bounds(servers=4), rules=True), ETCD)) as player:
+    space = Setup(bounds=Bounds(servers=behind.servers, voters=behind.voters), rules=True)
+    with closing(Player(AdapterSetup(adapter=behind, space=space, profile=ETCD))) as player:
         features = frozenset(player.reader.init.features)
         plan = RunSelection(
             kinds=("membership",), walks=walks, features=features, voters=behind.voters

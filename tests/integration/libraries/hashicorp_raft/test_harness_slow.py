@@ -27,7 +27,7 @@ def run_with(tmp_path):
     require_tools(NAME)
     harness = Path(built(choose(RELEASE))[0])
     return lambda seed=0, **options: run_and_check(
-        Harness.of(harness), seed, tmp_path, frozenset(), options
+        Harness((str(harness),)), seed, tmp_path, frozenset(), options
     )
 
 
@@ -59,7 +59,7 @@ def test_each_broken_promise_is_reported_under_its_key(tmp_path):
     harness = Path(built(choose(NAME, edited_copy(tmp_path / "broken", BROKEN_PROMISES)))[0])
     missing = {*BROKEN_PROMISES}
     for seed in range(500):
-        run = run_and_check(Harness.of(harness), seed, tmp_path, frozenset())
+        run = run_and_check(Harness((str(harness),)), seed, tmp_path, frozenset())
         run.discard()
         if not (missing := missing - {finding.signature.key for finding in run.findings}):
             break
@@ -69,7 +69,7 @@ def test_each_broken_promise_is_reported_under_its_key(tmp_path):
 def test_each_broken_part_is_reported_under_its_key(tmp_path):
     harness = Path(built(choose(NAME, edited_copy(tmp_path / "broken", BROKEN_PARTS)))[0])
     run = run_and_check(
-        Harness.of(harness), DIRECTED + 15, tmp_path, frozenset()
+        Harness((str(harness),)), DIRECTED + 15, tmp_path, frozenset()
     )  # see scenarios.go
     assert {*BROKEN_PARTS} - {finding.signature.key for finding in run.findings} == set()
 
