@@ -24,7 +24,7 @@ from model_check.explain.crashes import brief_crash_line, crash_line, crash_rows
 from model_check.explain.severity import risk_of, rule_row
 from model_check.explain.stalls import narrower_statement, stall_rows
 from model_check.explain.statements import statement_of
-from model_check.explain.story import joined, story, with_names_of_reads
+from model_check.explain.story import joined, story
 from model_check.explain.wording import plain_mismatch
 from model_check.findings.conditions import LEADER_WITHOUT_VOTE, OLD_CLUSTER, essential
 from model_check.findings.consequence import (
@@ -80,6 +80,15 @@ def harmful_rules(consequences: Iterable[Consequence | None]) -> frozenset[str]:
         for consequence in harmful
         for name in (*consequence.tolerated, *consequence.rules, *consequence.together_with)
     )
+
+
+def _missed_goal(stall: Stall) -> str:
+    """Return the goal that a stalled run misses, with the server and the id of a pending read."""
+    read = stall.read
+    if read is None or stall.key == "read-dropped":
+        return stall.goal
+    name = "a read" if read.id is None else f"read {read.id}"
+    return f"S{read.server} never answers or refuses {name}"
 
 
 def _places_text(breaches: Sequence[RuleViolation]) -> str:
@@ -255,21 +264,10 @@ class ExplainedRun:
         if isinstance(violation, Stall) and violation.goal:
             fault = violation.fault
             when = f"while {fault}" if fault else "even after the faults have ended"
-            return f"{when}, {self._describe_missed_goal(violation)}"
+            return f"{when}, {_missed_goal(violation)}"
         if self._lesser_consequence == NOT_YET_APPLIED:
             return f"{violation.explanation} (a commit counts as applying)"
         return violation.explanation
-
-    def _describe_missed_goal(self, stall: Stall) -> str:
-        """Return the goal that a stalled run misses, with a read named as in the run's steps."""
-        goal = stall.goal
-        read = stall.read
-        if read is None:
-            return goal
-        if stall.key != "read-dropped":
-            name = "a read" if read.id is None else f"read {read.id}"
-            goal = f"S{read.server} never answers or refuses {name}"
-        return with_names_of_reads(goal, self.run, read.server)
 
     def _rows(self) -> Iterator[Row]:
         """Yield the labelled rows above the steps: the rule or property, and further evidence."""

@@ -11,11 +11,7 @@ leads to the consequence. Heartbeats that change nothing weigh 0, and count as r
 
 from __future__ import annotations
 
-import re
-from collections import Counter
 from collections.abc import Mapping, Sequence
-from string import ascii_lowercase
-from typing import NamedTuple
 
 from model_check.explain.causality import (
     MessageOrigin,
@@ -87,7 +83,6 @@ class _Narrator:
         self._marks = marks
         self._violated = run.violation.property if run.violation else None
         self._deliveries = deliveries_in(moments)
-        self._reads = _names_of_reads(moments)
         self._marked_deliveries = {
             self._deliveries[number].sent: moments[number - 1].action
             for number in marks
@@ -102,9 +97,7 @@ class _Narrator:
             filter(None, (arrival_of_resumed(moments, n) for n in marks if 0 < n <= len(moments)))
         )
         self._commit_at_stake = _last_commit(moments) if self._violated in DATA_DAMAGE else None
-        is_stalled = isinstance(run.violation, Stall)
-        self._stalled_read = self._reads[-1].begins if self._reads and is_stalled else 0
-        """In a run that stops making progress: the action that begins the last renamed read."""
+        self._stalled_read = _stalled_read(run)
 
     def tell(self, move: ShownMove) -> tuple[str, str, int]:
         """Return the sentence, the mark and the weight of a move."""
@@ -114,13 +107,7 @@ class _Narrator:
             return describe_move(move), "", 0
         clauses = [*self._clauses(move), *map(send_clause, self._decisive_messages(move))]
         text = f"{server_name(node)} {joined([clause.text for clause in clauses])}"
-        names = {
-            read.id: read.name
-            for read in self._reads
-            if read.node == node and read.begins <= number
-        }
-        mark = _with_names(self._marks.get(number, ""), names)
-        return _with_names(text, names), mark, self._weight(move, clauses)
+        return text, self._marks.get(number, ""), self._weight(move, clauses)
 
     def _clauses(self, move: ShownMove) -> list[StepClause]:
         moment = move.moment
@@ -192,48 +179,20 @@ def _last_commit(moments: Sequence[AnyMoment]) -> int:
     return indexes.index(max(indexes)) + 1
 
 
+def _stalled_read(run: AnyReplay) -> int:
+    """Return the number of the action that begins the read on which ``run`` stalls, or else 0."""
+    read = run.violation.read if isinstance(run.violation, Stall) else None
+    if read is None or read.id is None:
+        return 0
+    request = Occur(read.server, ReadRequest(read.id))
+    moments: Sequence[AnyMoment] = run.moments
+    numbers = (number for number, it in enumerate(moments, start=1) if it.action == request)
+    return max(numbers, default=0)
+
+
 def joined(parts: Sequence[str]) -> str:
     """Return ``parts`` as an English list: "a, b and c"."""
     return " and ".join(filter(None, [", ".join(parts[:-1]), *parts[-1:]]))
-
-
-class _NamedRead(NamedTuple):
-    """A read whose id occurs twice in the run: its first action, and a unique name."""
-
-    begins: int
-    node: int
-    id: str
-    name: str
-
-
-def _names_of_reads(moments: Sequence[AnyMoment]) -> list[_NamedRead]:
-    """Return the reads that share an id, renamed 1a, 1b, and so on. Each server numbers its own
-    reads, so "read 1" alone would be ambiguous."""
-    reads = [
-        (number, moment.action.node, str(moment.action.event.id))
-        for number, moment in enumerate(moments, start=1)
-        if isinstance(moment.action, Occur) and isinstance(moment.action.event, ReadRequest)
-    ]
-    uses = Counter(read for *_, read in reads)
-    seen = Counter[str]()
-    named = []
-    for number, node, read in reads:
-        wraps, letter = divmod(seen[read], len(ascii_lowercase))
-        seen[read] += 1
-        if uses[read] > 1:
-            name = read + ascii_lowercase[letter] * (wraps + 1)
-            named.append(_NamedRead(number, node, read, name))
-    return named
-
-
-def with_names_of_reads(text: str, run: AnyReplay, node: int) -> str:
-    """Return ``text``, about the end of ``run``, with ``node``'s reads named as in `story`."""
-    reads = _names_of_reads(run.moments)
-    return _with_names(text, {read.id: read.name for read in reads if read.node == node})
-
-
-def _with_names(text: str, names: Mapping[str, str]) -> str:
-    return re.sub(r"(?<=\bread )\d+\b", lambda found: names.get(found[0], found[0]), text)
 
 
 def _lateness(

@@ -26,6 +26,7 @@ def test_the_steps_lead_from_the_harmful_breach_to_the_harm() -> None:
 
 def test_reads_and_old_messages_are_told_apart() -> None:
     text = flat(run_on("raft-rs", "conform", "replay", "repeated-read").stdout)
-    assert "S2 gets read 1a" in text
+    assert "S2 gets read 1 " in text
+    assert "S1 gets read 1 " in text
     assert "again (a duplicate, sent in step 27)" in text
-    assert "(delayed since step 29), answers read 1b" in text
+    assert "(delayed since step 29), answers read 1 " in text
