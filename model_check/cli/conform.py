@@ -45,9 +45,7 @@ from model_check.plan.search import PlayedSchedules
 from model_check.support.user_cache import user_cache
 from raft_ref.entry import FINDINGS_DIRECTORY
 
-_STOPPED_EARLY = Answer(
-    verdict="inconclusive", status="inconclusive", headline="stopped before the first search"
-)
+_STOPPED_EARLY = Answer(verdict="inconclusive", headline="stopped before the first search")
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -95,7 +95,7 @@ def trace_command(
         ):
             trace = read_trace(paths, trace_format, update)
     except TraceError as error:
-        answer = Answer(verdict="malformed", status="malformed", headline=str(error))
+        answer = Answer(verdict="malformed", headline=str(error))
         report = malformed_report(paths, trace_format, str(error))
         return give_answer(answer, report, json_path=json_path)
     if incomplete:

@@ -14,7 +14,6 @@ from model_check.cluster.checks import ClusterJudgement, overall
 from model_check.cluster.report import never_happened, never_simulated, operations_part
 from model_check.cluster.simulated import Series, Total
 from model_check.output.answer import Answer, Cause, Finding, Row, RunStep, Section
-from model_check.output.verdicts import STATUSES
 from raft_ref.cluster.simulation import SETTLE_TIME
 from raft_ref.cluster.torture.fault_counts import FaultCounts
 from raft_ref.cluster.torture.power import can_record
@@ -42,7 +41,6 @@ def simulation_answer(series: Series, total: Total, seconds: float) -> Answer:
         headline = f"{total.runs:,} runs, of the seeds from {series.seed} to {last}"
     return Answer(
         verdict=total.answer,
-        status=STATUSES[total.answer],
         headline=headline,
         causes=causes,
         caveats=[
@@ -96,7 +94,6 @@ def torture_answer(
         caveats.append(("warning", "power cuts need Linux, and strace with the right to trace"))
     return Answer(
         verdict=verdict,
-        status=STATUSES[verdict],
         headline=torture_headline(judged),
         causes=[_cause(each) for each in judged if each.answer == "violated"],
         caveats=caveats,

@@ -33,7 +33,6 @@ from model_check.findings.consequence import Consequence
 from model_check.output.answer import Answer, Cause, Finding, Replay, Row, Section
 from model_check.output.report import as_json
 from model_check.output.rows import count
-from model_check.output.verdicts import STATUSES
 from model_check.raft.check import CheckResult, RaftReplay, Setup
 from model_check.raft.monitored import core_steps
 from model_check.raft.own_core import mutant_named
@@ -62,7 +61,6 @@ def check_answer(result: CheckResult) -> Answer:
     notes = [*_notes(result)]
     answer = Answer(
         verdict=found.verdict,
-        status=STATUSES[found.verdict],
         headline=_reason_without_violation(result),
         subject=name,
         checked=f"{name} in {found.states:,} states",
@@ -92,7 +90,6 @@ def replay_answer(saved: SavedReport, run: RaftReplay, verdict: ReplayVerdict) -
         note = f"the run was saved for another violation, {violated}" if is_other else ""
         return Answer(
             verdict="violated",
-            status="failed",
             headline=explained.headline,
             causes=[Cause(findings=[explained.finding()])],
             checked=f"{core_name(setup.core, setup.mutant)}: one run",
@@ -101,14 +98,13 @@ def replay_answer(saved: SavedReport, run: RaftReplay, verdict: ReplayVerdict) -
     reason = f"all {len(run.moments)} actions, but no violation of {violated}"
     answer = Answer(
         verdict="not reproduced",
-        status="passed",
         headline=reason if run.not_enabled is None else why_unreproduced(run),
         checked=f"{setup.named_core}: the run that was saved for {violated}",
         advice="the bug may be fixed; raft-ref check searches other runs",
     )
     if verdict == "inconclusive":
         advice = "the saved run no longer fits; search again with raft-ref check"
-        return replace(answer, verdict=verdict, status=verdict, advice=advice)
+        return replace(answer, verdict=verdict, advice=advice)
     return answer
 
 

@@ -34,7 +34,6 @@ from model_check.linearizability.judging import (
 from model_check.linearizability.stores.check import OrderedLines, RefutedLines
 from model_check.output.answer import Answer, Cause, Finding, Replay, Row, RunStep, Section
 from model_check.output.rows import count
-from model_check.output.verdicts import STATUSES
 from raft_ref.support.errors import excerpt
 from raft_ref.support.text import abridged, listed, printable, shortened
 
@@ -56,8 +55,7 @@ def linearizable_answer(outcomes: Sequence[HistoryOutcome], options: Sequence[st
     """Return the answer on all histories. A replay command repeats the ``options``."""
     verdict = worst_verdict(outcomes)
     return Answer(
-        verdict=verdict.replace("-", " "),
-        status=STATUSES[verdict],
+        verdict="not linearizable" if verdict == "not-linearizable" else verdict,
         headline=_tally(outcomes) if len(outcomes) > 1 else _located_reason(outcomes[0]),
         causes=history_causes(outcomes, options),
         checked=_checked(outcomes),

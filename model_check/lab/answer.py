@@ -22,7 +22,6 @@ from model_check.output.answer import (
     Section,
     Severity,
 )
-from model_check.output.verdicts import STATUSES
 from model_check.wire.answer import (
     CHECK_FIELDS,
     EXPECTED_EVENTS,
@@ -95,7 +94,6 @@ def lab_answer(report: LabReport, command: Sequence[str], fields: str | None) ->
         sections += [Section(rows=[*_figures(report)]), *reading_sections(report.wire)]
     return Answer(
         verdict=report.verdict,
-        status=STATUSES[report.verdict],
         headline=report.reason + of_file,
         causes=_causes(report, report.run, command, fields) if report.run else (),
         checked=checked,

@@ -31,7 +31,6 @@ from model_check.liveness.wording import (
 )
 from model_check.output.answer import Answer, Cause, Finding, Replay, Row, RunStep, Section, Table
 from model_check.output.rows import count
-from model_check.output.verdicts import STATUSES
 from model_check.raft.own_core import mutant_named
 from raft_ref import Follower, role_name
 from raft_ref.support.text import shortened
@@ -61,7 +60,6 @@ def liveness_answer(table: LivenessTable) -> Answer:
         cases = f"{len(table.cells) - stopped} of {cases}"
     return Answer(
         verdict=table.verdict,
-        status=STATUSES[table.verdict],
         headline=headline(table),
         causes=[_cause(table, cell, failure) for cell, failure in examples],
         checked=f"{cases} of {table.subject}",

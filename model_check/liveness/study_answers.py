@@ -20,7 +20,6 @@ from model_check.liveness.table import LivenessCell
 from model_check.liveness.wording import FAIRNESS, LEGEND, TIMING, cell_text, describe_environment
 from model_check.output.answer import Answer, Cause, Finding, Section, Table
 from model_check.output.expected_results import expected_results_answer
-from model_check.output.verdicts import STATUSES
 from model_check.raft.check import Setup
 
 COMMON_ASSUMPTIONS = ("timing", TIMING), ("fairness", FAIRNESS["weak"])
@@ -137,7 +136,6 @@ def dead_ends_answer(found: DeadEnds) -> Answer:
         causes.append(Cause(findings=[finding]))
     return Answer(
         verdict=found.verdict,
-        status=STATUSES[found.verdict],
         headline=headlines[found.verdict],
         causes=causes,
         checked=f"{size}, in {found.seconds:.1f} s",

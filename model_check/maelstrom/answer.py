@@ -16,7 +16,6 @@ from model_check.maelstrom.report import MaelstromReport, MaelstromRunPart
 from model_check.maelstrom.runs import InconclusiveKind, MaelstromResult
 from model_check.output.answer import Answer, Row, Section
 from model_check.output.rows import count
-from model_check.output.verdicts import STATUSES
 from model_check.wire.answer import (
     CHECK_FIELDS,
     REMEDY,
@@ -67,7 +66,6 @@ def maelstrom_answer(result: MaelstromResult, stopped_by: str | None) -> Answer:
         sections = [Section(rows=[*_figures(report, shown)]), *reading_sections(shown.wire)]
     return Answer(
         verdict=report.verdict,
-        status=STATUSES[report.verdict],
         headline=report.reason,
         causes=causes,
         checked=checked,

@@ -28,7 +28,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import Literal, NamedTuple, TypeAlias
 
-from model_check.output.verdicts import EXIT_CODES, Status
+from model_check.output.verdicts import EXIT_CODES, STATUSES, AnyVerdict, Status
 
 Row: TypeAlias = tuple[str, str]
 """A label of at most 11 characters, and a text. A row with an empty text is never shown."""
@@ -201,10 +201,8 @@ class SearchCase(NamedTuple):
 class Answer:
     """A verdict, its causes and limits, and what to do next."""
 
-    verdict: str
+    verdict: AnyVerdict
     """The first word of the output, such as ``holds``."""
-    status: Status
-    """Decides the exit code. `model_check.output.verdicts.STATUSES` has that of each verdict."""
     headline: str
     """The reason, which follows the verdict and a colon."""
     subject: str = ""
@@ -226,6 +224,11 @@ class Answer:
     """The next step."""
     sections: Sequence[Section] = ()
     searches: Sequence[SearchCase] = ()
+
+    @property
+    def status(self) -> Status:
+        """What the verdict means to a script."""
+        return STATUSES[self.verdict]
 
     @property
     def first_line(self) -> str:

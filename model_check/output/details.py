@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Mapping
 from dataclasses import replace
 from pathlib import Path
 from typing import NamedTuple
@@ -41,26 +40,15 @@ def save_answer(answer: Answer) -> SavedAnswer:
     chosen = os.environ.get(FINDINGS_DIRECTORY) if runs else None
     directory = Path(chosen) if chosen else new_result_directory("runs")
     details = answer_text(answer, is_capped=False, directory=directory).lines
-    _write_files(directory, {DETAILS: "\n".join(details) + "\n", **runs})
+    directory.mkdir(parents=True, exist_ok=True)
+    for name, text in {DETAILS: "\n".join(details) + "\n", **runs}.items():
+        (directory / name).write_text(text, "utf-8", errors="backslashreplace")
     first = answer.causes[0].worst.replay if answer.causes else answer.replay
     words = shell_words(first, directory) if first else []
     if words and (chosen or not _can_be_copied(words)):
         (directory / SCRIPT).write_bytes(os.fsencode(" ".join(words) + "\n"))
         answer = _with_first_replay(answer, Replay(["sh", SCRIPT], SCRIPT))
     return SavedAnswer(answer, directory)
-
-
-def saved_in_cache(files: Mapping[str, str]) -> Path:
-    """Write ``files`` to a new private directory in the user's cache, and return it."""
-    directory = new_result_directory("runs")
-    _write_files(directory, files)
-    return directory
-
-
-def _write_files(directory: Path, files: Mapping[str, str]) -> None:
-    directory.mkdir(parents=True, exist_ok=True)
-    for name, text in files.items():
-        (directory / name).write_text(text, "utf-8", errors="backslashreplace")
 
 
 def _can_be_copied(words: list[str]) -> bool:

@@ -37,7 +37,6 @@ def expected_results_answer(
         headline = "not every search has reached a result"
     return Answer(
         verdict=verdict,
-        status=verdict,
         headline=headline,
         checked=checked,
         caveats=caveats,

@@ -9,11 +9,26 @@ Status: TypeAlias = Literal["passed", "failed", "malformed", "adapter-failed", "
 """What a verdict means to a script. The position of a status in this list is its exit code."""
 
 _Right: TypeAlias = Literal[
-    "holds", "live", "conforms", "linearizable", "proved", "passed", "played"
+    "holds",
+    "live",
+    "conforms",
+    "linearizable",
+    "proved",
+    "passed",
+    "played",
+    "not reproduced",
+    "written",
 ]
 """The command did all its work, and found nothing wrong."""
 _Wrong: TypeAlias = Literal[
-    "violated", "violates", "failed", "failed-step", "not-linearizable", "unexpected"
+    "violated",
+    "violates",
+    "failed",
+    "failed-step",
+    "not-linearizable",
+    "not linearizable",
+    "unexpected",
+    "differs",
 ]
 """Something does not hold, or a result is not the one that was expected."""
 _Unusable: TypeAlias = Literal["malformed"]

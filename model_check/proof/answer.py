@@ -15,7 +15,7 @@ from dataclasses import replace
 
 from model_check.explain.advice import advice_after_stop
 from model_check.output.answer import Answer, Cause, Row, RunStep, Section
-from model_check.output.verdicts import STATUSES, AnyVerdict
+from model_check.output.verdicts import AnyVerdict
 from model_check.proof.core.answer import ANY_SIZE, SCOPE_TITLE, bounds_of, core_answer
 from model_check.proof.core.prove import CoreProof
 from model_check.proof.execution import SERVERS
@@ -48,7 +48,6 @@ def proof_answer(
     """Return the answer on the proof of the rules. ``failure`` says why it fails, if it does."""
     answer = Answer(
         verdict=proof.verdict,
-        status=STATUSES[proof.verdict],
         headline=_headline(proof, extended, failure),
         explanation=[*failure_rows(failure)] if failure else (),
         sections=[
@@ -166,7 +165,6 @@ def theorem_answer(
     return replace(
         of_rules,
         verdict="unknown",
-        status=STATUSES["unknown"],
         headline=of_rules.headline if rules.findings else no_time,
         caveats=[("progress", progress), *of_rules.caveats],
         sections=[*of_rules.sections, core_answer(core).as_section("the core alone")],
@@ -194,7 +192,6 @@ def satisfiable_answer(
     sections = [actions, *(_extended_section(*each) for each in extended_runs.items())]
     return Answer(
         verdict=verdict,
-        status=STATUSES[verdict],
         headline=_satisfiable_headline(report),
         sections=[*sections, _run_section(run)] if run else sections,
     )

@@ -19,7 +19,6 @@ from model_check.liveness.study_answers import (
 )
 from model_check.output.answer import Answer, Cause, Row, Section, Table
 from model_check.output.expected_results import expected_results_answer, stop_row
-from model_check.output.verdicts import STATUSES
 from model_check.rules.deviations import ExploredProfile
 from model_check.rules.general_steps import general_finding
 from model_check.rules.membership import CASES, VARIANTS, VariantCase
@@ -45,7 +44,7 @@ def deviations_answer(
     ``lock`` is the lock file that was written, if any."""
     if not result.profile.safety_deviations:
         headline = f"no deviation concerns safety, so {path} needs no search or lock"
-        return Answer(verdict="holds", status="passed", headline=headline)
+        return Answer(verdict="holds", headline=headline)
     match result.verdict:
         case "holds":
             wrote = f"; wrote {lock}" if lock else ""
@@ -59,7 +58,6 @@ def deviations_answer(
     runs = [each.run for each in result.explored if each.run and each.run.violation]
     return Answer(
         verdict=result.verdict,
-        status=STATUSES[result.verdict],
         headline=headline,
         causes=[Cause(findings=[general_finding(f"with {path}", run, {})]) for run in runs],
         sections=[Section(table=sufficiency_table(result.explored))],

@@ -27,7 +27,6 @@ from model_check.output.answer import (
     RunStep,
     Section,
 )
-from model_check.output.verdicts import STATUSES
 from model_check.stepped.describe import server_name
 from model_check.trace.claims import EVENT_NAMES, Claims
 from model_check.trace.describe import (
@@ -58,7 +57,6 @@ def trace_answer(verdict: TraceVerdict, command: Sequence[str]) -> Answer:
     notes = [*_notes(verdict)]
     return Answer(
         verdict=verdict.verdict,
-        status=STATUSES[verdict.verdict],
         headline=_headline(verdict),
         causes=[_cause(violation, command)] if violation else [],
         checked=f"{allowed}; {servers}",

@@ -20,7 +20,6 @@ from model_check.findings.consequence import SAFETY_VIOLATIONS, rank
 from model_check.findings.severity import severity_of
 from model_check.output.answer import Answer, Cause, Finding, Replay, Row, RunStep, Section
 from model_check.output.rows import count
-from model_check.output.verdicts import STATUSES
 from model_check.wire.quotes import quoted_fields, quoted_what
 from model_check.wire.report import (
     QuotedRecord,
@@ -69,7 +68,7 @@ def wire_answer(report: WireReport, fields: str | None, stopped_by: str | None =
     worst = min((wire for wire in wires if wire.verdict == report.verdict), key=_worst_rank)
     others = [wire for wire in wires if wire is not worst]
     if worst.verdict == "malformed" and not others:
-        return Answer(verdict="malformed", status="malformed", headline=wire_headline(worst))
+        return Answer(verdict="malformed", headline=wire_headline(worst))
     names = _short_names(wires)
     causes = wire_causes(worst.findings, {}, wire_replay(worst.file, fields))
     for wire in sorted(others, key=_worst_rank):
@@ -92,7 +91,6 @@ def wire_answer(report: WireReport, fields: str | None, stopped_by: str | None =
     advice = explore_advice(worst.file) if causes else report.remedy or _advice(worst, stopped_by)
     return Answer(
         verdict=report.verdict,
-        status=STATUSES[report.verdict],
         headline=headline,
         causes=causes,
         checked=f"{files}: {lines}, {describe_reached(reached)}",

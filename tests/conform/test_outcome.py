@@ -68,7 +68,7 @@ def test_tolerated_causes_pass_only_if_no_worse_one_can_have_been_missed(doubt, 
 def test_only_a_complete_search_misses_an_accepted_finding(is_complete):
     use = BaselineUse(entries=(VOTE,), is_complete=is_complete)
     outcome = CheckOutcome(target=TARGET, work=None, search_verdict="conforms", baseline=use)
-    answer = with_baseline(Answer(verdict="conforms", status="passed", headline=""), outcome)
+    answer = with_baseline(Answer(verdict="conforms", headline=""), outcome)
     assert bool(dict(answer.caveats)["not seen"]) == bool(is_complete)
 
 

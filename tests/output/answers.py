@@ -72,7 +72,6 @@ def answers(draw: st.DrawFn) -> Answer:
     search = st.builds(SearchCase, texts, st.just(1.0), found, st.just("") | texts)
     return Answer(
         verdict=status,
-        status=status,
         headline=draw(texts),
         causes=causes,
         checked=draw(texts),

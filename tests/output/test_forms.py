@@ -46,7 +46,7 @@ def test_each_search_is_a_case_with_the_outcome_of_its_causes():
         SearchCase("passes"),
     ]
     causes = [Cause(findings=[FINDING], fails=fails) for fails in (True, False, True)]
-    answer = Answer(verdict="v", status="failed", headline="h", causes=causes, searches=searches)
+    answer = Answer(verdict="violates", headline="h", causes=causes, searches=searches)
     suite = ElementTree.fromstring(as_junit(answer))  # noqa: S314 - it is our own
     assert {case.get("name"): [part.tag for part in case] for case in suite} == {
         "fails": ["failure"],
@@ -74,7 +74,7 @@ def test_annotations_have_an_error_exactly_if_the_exit_code_is_not_0(answer):
 def test_only_the_worst_cause_has_all_its_lines_annotated():
     location = [SourceLine("a,b.go", line, "is suspect") for line in (7, 8)]
     causes = [Cause(findings=[FINDING], location=location)] * 2
-    answer = Answer(verdict="violates", status="failed", headline="h", causes=causes)
+    answer = Answer(verdict="violates", headline="h", causes=causes)
     assert [line.split("::")[1] for line in annotations_of(answer)] == [
         "error title=raft-ref violates",
         "error title=raft-ref violates",

@@ -17,13 +17,13 @@ from model_check.output.answer import Answer, Cause, Finding, Replay
 from model_check.output.report import Report
 from tests.support.answers import details_in, replay_in
 
-PASS = Answer(verdict="holds", status="passed", headline="nothing was found", checked="3 runs")
+PASS = Answer(verdict="holds", headline="nothing was found", checked="3 runs")
 
 
 def failure(*arguments):
     replay = Replay(["raft-ref", "1.txt", *arguments], "1.txt", "the run")
     finding = Finding(violates="Totality", severity="CRASH", title="it crashes", replay=replay)
-    return replace(PASS, verdict="violated", status="failed", causes=[Cause(findings=[finding])])
+    return replace(PASS, verdict="violated", causes=[Cause(findings=[finding])])
 
 
 @pytest.fixture

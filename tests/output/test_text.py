@@ -20,13 +20,13 @@ from model_check.output.text import MOST_CAUSES, MOST_STEPS, WIDTH, answer_text
 from tests.output.answers import answers
 from tests.support.answers import flat
 
-PASS = Answer(verdict="holds", status="passed", headline="nothing was found", checked="3 runs")
+PASS = Answer(verdict="holds", headline="nothing was found", checked="3 runs")
 CRASH = Finding(violates="Totality", severity="CRASH", title="it crashes")
 
 
 def failure(*findings):
     causes = [Cause(findings=[finding]) for finding in findings]
-    return replace(PASS, verdict="violated", status="failed", causes=causes)
+    return replace(PASS, verdict="violated", causes=causes)
 
 
 def shown(answer, *, is_capped=True):

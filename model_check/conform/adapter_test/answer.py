@@ -17,7 +17,6 @@ from model_check.building.target import target_of
 from model_check.conform.answer.failure import failure_replay, remedy_row
 from model_check.explain.commands import describe_command
 from model_check.output.answer import Answer, Row, Section
-from model_check.output.verdicts import STATUSES
 from model_check.stepped.confirming.determinism import NotDeterministic
 from model_check.stepped.protocol.declarations import PARTIAL_FINGERPRINTS
 from model_check.stepped.protocol.settings import SettingPart
@@ -43,7 +42,6 @@ def adapter_test_answer(result: SelfTest, visible: Visibility | None) -> Answer:
         advice = "this may be a bug of the Raft: raft-ref conform --stop-at-first shows a short run"
     return Answer(
         verdict=result.verdict,
-        status=STATUSES[result.verdict],
         headline=str(result.failure or "; ".join(result.shortfalls) or no_fault),
         replay=failure_replay(result.failure) if result.failure else None,
         caveats=[

@@ -30,7 +30,6 @@ def failure_answer(adapter: Adapter, failed: AdapterFailed) -> Answer:
         evidence = [("stderr", line) for line in failed.stderr]
     return Answer(
         verdict="adapter-failed",
-        status="adapter-failed",
         headline=failed.reason,
         explanation=[*evidence, remedy_row(failed)],
         replay=failure_replay(failed),

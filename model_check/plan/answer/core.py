@@ -20,7 +20,7 @@ from model_check.findings.grouping import ViolationGroup
 from model_check.kernel.explore import Verdict
 from model_check.output.answer import Answer, Cause, Section
 from model_check.output.rows import count
-from model_check.output.verdicts import STATUSES, Status
+from model_check.output.verdicts import Status
 from model_check.plan.answer.figures import work_rows
 from model_check.plan.answer.notes import plan_notes
 from model_check.plan.answer.words import (
@@ -57,7 +57,6 @@ def core_plan_answer(result: PlanResult[CheckResult], name: str) -> Answer:
     rows = [("features", ", ".join(sorted(subject.features))), *work_rows(result)]
     answer = Answer(
         verdict=verdict,
-        status=STATUSES[verdict],
         headline=reason_without_findings(result),
         subject=name,
         checked=scope + describe_effort(result),
@@ -80,7 +79,7 @@ def core_plan_answer(result: PlanResult[CheckResult], name: str) -> Answer:
     why_incomplete = result.why_worse_may_be_missed
     status: Status = "inconclusive" if why_incomplete else "passed"
     headline = tolerance_headline(result.causes, why_incomplete)
-    return replace(answer, verdict=status, status=status, headline=headline)
+    return replace(answer, verdict=status, headline=headline)
 
 
 def _cause(

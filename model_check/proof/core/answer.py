@@ -18,7 +18,6 @@ from model_check.explain.statements import statement_of
 from model_check.findings.severity import severity_of
 from model_check.output.answer import Answer, Cause, Finding, Replay, Row, RunStep, Section
 from model_check.output.rows import count
-from model_check.output.verdicts import STATUSES
 from model_check.proof.core.case_proofs import OpenGoal
 from model_check.proof.core.prove import CoreProof
 from model_check.proof.core.replay import RuleBreach, as_python
@@ -58,7 +57,6 @@ def core_answer(proof: CoreProof, progress: str = "") -> Answer:
     goals = sum(case.goals for case in proof.cases)
     answer = Answer(
         verdict=proof.verdict,
-        status=STATUSES[proof.verdict],
         headline=_headline(proof),
         checked=f"{goals:,} goals on the Python source, with {' and '.join(proof.solvers)}",
         caveats=[("progress", progress)],

@@ -11,7 +11,6 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 
 from model_check.output.answer import Answer, Row, Section
-from model_check.output.verdicts import STATUSES
 from model_check.proof.core.report import CasePathsPart, ProvePathsReport
 from model_check.proof.core.witnesses import ELEMENTS_OF_A_WITNESS, SERVERS_OF_A_WITNESS
 
@@ -34,7 +33,6 @@ def paths_answer(report: ProvePathsReport) -> Answer:
         caveats.insert(0, ("larger ones", f"are proved to add none, but in {exceptions}"))
     return Answer(
         verdict=report.verdict,
-        status=STATUSES[report.verdict],
         headline=headlines[report.verdict],
         caveats=caveats,
         sections=[Section(rows=[*_figures(report)])],

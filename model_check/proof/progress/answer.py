@@ -12,7 +12,6 @@ from itertools import groupby
 from model_check.explain.advice import advice_after_stop
 from model_check.output.answer import Answer, Cause, Finding, Row, RunStep, Section
 from model_check.output.rows import count
-from model_check.output.verdicts import STATUSES
 from model_check.proof.core.answer import core_answer
 from model_check.proof.progress.prove import LEMMAS, OpenLemma, ProgressProof
 from model_check.proof.progress.runs import MOST_ELECTIONS, StuckRun
@@ -58,7 +57,6 @@ def progress_answer(proof: ProgressProof, stopped_by: str | None = None) -> Answ
         sections.append(core_answer(proof.safety).as_section(title))
     return Answer(
         verdict=proof.verdict,
-        status=STATUSES[proof.verdict],
         headline=_headline(proof),
         causes=[_cause(proof.stuck)] if proof.stuck else [],
         checked=checked,

@@ -38,7 +38,6 @@ def vectors_answer(report: VectorsReport) -> Answer:
         sections.append(Section(title="Problems", lines=lines))
     return Answer(
         verdict=report.verdict,
-        status="failed" if problems else "passed",
         headline=headlines[report.verdict],
         caveats=[("bounds", limits or "none: these are paths through the core")],
         sections=sections,

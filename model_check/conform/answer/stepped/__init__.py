@@ -61,7 +61,6 @@ def stepped_answer(outcome: SteppedOutcome, saved: Mapping[str, str]) -> Answer:
     rows = [*adapter_rows(setup.adapter), ("features", ", ".join(sorted(setup.features)))]
     answer = Answer(
         verdict=outcome.verdict,
-        status=outcome.status,
         headline=summary.reason,
         subject=outcome.target.title or work.name,
         checked=f"{_name_with_options(outcome)}: {summary.checked}",

@@ -33,7 +33,6 @@ def threaded_answer(outcome: ThreadedOutcome) -> Answer:
     is_crash = outcome.causes and outcome.causes[0].worst.finding.rule == TOTALITY
     return Answer(
         verdict="failed" if is_crash and outcome.verdict == "violates" else outcome.verdict,
-        status=outcome.status,
         headline=headline,
         subject=name,
         causes=[_cause(outcome, group) for group in outcome.causes],

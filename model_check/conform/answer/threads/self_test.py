@@ -30,7 +30,6 @@ def self_test_answer(outcome: ThreadedOutcome, of_runs: Answer) -> Answer:
     return replace(
         of_runs,
         verdict="inconclusive",
-        status="inconclusive",
         headline=headline,
         advice=_ADVICE_ON_FINDING
         if outcome.causes
