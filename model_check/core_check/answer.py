@@ -39,7 +39,6 @@ from model_check.raft.own_core import mutant_named
 from model_check.raft.vacuity import unreached
 from model_check.simulator.consequences.dependence import blamed_breaches
 from raft_ref.support.text import listed
-from spec.milestones import DESCRIPTIONS
 from spec.monitor.profiles import profile_named
 
 _PAPER_NAMES = {
@@ -184,10 +183,7 @@ def _rows_on_work(result: CheckResult) -> Iterator[Row]:
     yield "explored", describe_figures(found)
     yield "by", _describe_means(result)
     yield "checked for", ", ".join(setup.applicable_properties)
-    reached, not_reached = reached_rows(found.reached, setup.bounds.milestones)
-    yield reached
-    if found.verdict != "holds":  # a pass has a caveat on them
-        yield not_reached
+    yield from reached_rows(found.reached, setup.bounds.milestones)
 
 
 def _describe_means(result: CheckResult) -> str:
@@ -227,10 +223,8 @@ def _note_on_unreached(missed: Mapping[str, Sequence[str]]) -> Note:
 
     ``missed`` has them by the options with which a run does.
     """
-    described = []
     named = []
     for options, names in missed.items():
         needs = f" (needs {options})" if options else ""
-        described.append(", ".join(DESCRIPTIONS[name] for name in names) + needs)
         named.append(listed(names, MOST_MILESTONES).replace("_", " ").capitalize() + needs)
-    return Note(f"in no run {'; '.join(described)}", caveat=("not reached", ". ".join(named)))
+    return Note(". ".join(named), label="not reached")

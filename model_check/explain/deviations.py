@@ -13,13 +13,6 @@ from raft_ref.support.text import abridged
 from spec.monitor.profiles import REPLACING, Profile
 
 
-def describe_deviations(profile: Profile) -> str:
-    """Return the clause that ends the headline of a pass by naming the rules that ``profile``
-    weakens; empty if it weakens none."""
-    rules = ", ".join(dict.fromkeys(deviation.rule.id for deviation in profile.deviations))
-    return rules and f", with deviations from {rules} tolerated"
-
-
 def notes_on_deviations(profile: Profile, harmful: Collection[str] = ()) -> Iterator[Note]:
     """Yield a note for each deviation that ``profile`` allows, whether or not a step used it.
 

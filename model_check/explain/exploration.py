@@ -82,11 +82,7 @@ def notes_on_limits(features: Collection[str]) -> Iterator[Note]:
     """Yield the known weaknesses of servers with these features, which a pass does not rule out."""
     if "members_on_apply" in features:
         yield Note(
-            "with members_on_apply, leaders that remove themselves can leave a cluster "
-            "unable to elect another; this known limit of the variant is not reported as a finding",
-            caveat=(
-                "not judged",
-                "elections after a leader removes itself, which can stall if changes take effect "
-                "on apply",
-            ),
+            "elections after a leader removes itself, which can stall if changes take effect "
+            "on apply",
+            label="not judged",
         )

@@ -1,8 +1,7 @@
 """Notes and warnings: remarks that a user should read before relying on a verdict.
 
 `note_rows` turns notes into *caveats*, the labelled rows of an answer that weaken its verdict, and
-merges those of one kind into a single row. `notes_section` has the whole text of each note that its
-caveat only sums up.
+merges those of one kind into a single row. `notes_section` has each note without a row of its own.
 """
 
 from __future__ import annotations
@@ -23,13 +22,13 @@ class Note:
     text: str
     level: Literal["note", "warning"] = "note"
     _: KW_ONLY
-    caveat: Row | None = None
-    """The row that stands for the note among the caveats; None for its level and text."""
+    label: str = ""
+    """The label of its row among the caveats, such as ``left out``; if empty, its level."""
     is_verbose_only: bool = False
     """Whether the note needs no caveat, because another row already covers it."""
 
     def __str__(self) -> str:
-        return f"{self.level}: {self.text}"
+        return ": ".join(filter(None, (self.level, self.label, self.text)))
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -70,7 +69,7 @@ def note_rows(notes: Iterable[Note], allowed: Mapping[str, str] | None = None) -
             behaviour = (allowed or {}).get(note.rule, f"breaking {note.rule}")
             causes_by_behaviour.setdefault(behaviour, []).append(note.cause)
         elif not note.is_verbose_only:
-            yield note.caveat or (note.level, note.text)
+            yield note.label or note.level, note.text
     if causes_by_behaviour:
         yield _harmful_deviations_caveat(causes_by_behaviour)
     if untested:
@@ -80,7 +79,7 @@ def note_rows(notes: Iterable[Note], allowed: Mapping[str, str] | None = None) -
 def notes_section(notes: Iterable[Note]) -> Section:
     """Return the lines of those ``notes`` whose whole text is in no row of `note_rows`."""
     merged = UntestedNote | HarmfulDeviationNote
-    summed_up = (it for it in notes if it.caveat or it.is_verbose_only or isinstance(it, merged))
+    summed_up = (it for it in notes if it.is_verbose_only or isinstance(it, merged))
     lines = [as_line(str(note)) for note in summed_up]
     return Section(title="Notes" if lines else "", lines=lines)
 

@@ -11,7 +11,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 
 from model_check.explain.allowed import allowed_caveat
-from model_check.explain.deviations import describe_deviations, notes_on_deviations
+from model_check.explain.deviations import notes_on_deviations
 from model_check.explain.notes import Note, note_rows, notes_section
 from model_check.explain.severity import risk_of, rule_row
 from model_check.explain.wording import plain_mismatch, unjudged_rows
@@ -178,7 +178,7 @@ def _figures(verdict: TraceVerdict) -> Iterator[Row]:
     steps = trace.steps_by_server.items()
     yield "steps", listed([f"{server_name(server)} {count:,}" for server, count in steps], 20)
     yield "up to", "" if verdict.last is None else str(verdict.last)
-    yield "profile", verdict.profile.name + describe_deviations(verdict.profile)
+    yield "profile", verdict.profile.name
     yield "features", ", ".join(sorted(trace.features))
 
 

@@ -58,7 +58,7 @@ def test_a_note_is_kept_unless_it_says_otherwise():
         Note("tolerates x, a deviation from Y"),
         Note("other", "warning"),
         Note("covered", is_verbose_only=True),
-        Note("long", caveat=("limits", "short")),
+        Note("short", label="limits"),
     ]
     assert [*note_rows(notes)] == [
         ("note", notes[0].text),

@@ -36,7 +36,7 @@ def answer(repository, raft_ref, monkeypatch):
 def test_only_the_dead_line_of_a_module_or_a_script_is_named(file, answer):
     commit({"adapter.py": ADAPTER, file: RAFT, **project_file(adapter=COMMAND)})
     line = plant(file, *DEAD) + 1
-    assert f"no run has reached these changed lines: {file}:{line} " in answer()
+    assert f"not run 1 changed line: {file}:{line} " in answer()
 
 
 @pytest.mark.expensive
@@ -98,4 +98,4 @@ def test_probes_at_braces_tell_the_branches_apart(today, before, lines):
 
 def test_adjacent_lines_are_one_range():
     note = unreached_note([("a.go", 3), ("a.go", 4), ("a.go", 6), ("b.go", 7)])
-    assert note.caveat[1] == "4 changed lines: a.go:3-4, a.go:6, b.go:7"
+    assert note.text == "4 changed lines: a.go:3-4, a.go:6, b.go:7"

@@ -46,7 +46,7 @@ def test_a_changed_function_comes_first_and_coverage_is_written(monkeypatch):
     assert re.findall("SF:(.*)", lcov) == [str(Path(file).resolve())]
     assert {f"DA:{bug},1", f"DA:{dead},0"} <= {*lcov.split()}
     assert report["code_coverage"]["total"] == lcov.count("\nDA:")
-    assert f"warning: no run has reached these changed lines: {file}:{dead}" in report["notes"]
+    assert f"warning: not run: 1 changed line: {file}:{dead}" in report["notes"]
 
 
 @pytest.mark.expensive

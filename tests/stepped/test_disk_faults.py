@@ -7,6 +7,7 @@ from dataclasses import replace
 import pytest
 
 from model_check.conform.answer.left_out import FAULTS, notes_on_left_out
+from model_check.explain.notes import note_rows
 from model_check.raft.custom_events import EventDeclaration
 from model_check.raft.disk_faults import DAMAGE, DISK_FAULTS
 from model_check.stepped.confirming.finding import monitored_steps
@@ -165,6 +166,4 @@ def test_a_wrong_declaration_is_refused():
 )
 def test_a_pass_names_the_faults_that_are_left_out(missing, briefs):
     notes = notes_on_left_out({*FAULTS, *DISK_FAULTS} - {*missing}, ())
-    assert [note.caveat for note in notes] == [
-        ("left out", f"by the adapter: {it}") for it in briefs
-    ]
+    assert [*note_rows(notes)] == [("left out", f"by the adapter: {it}") for it in briefs]

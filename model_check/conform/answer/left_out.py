@@ -1,7 +1,7 @@
 """The note on what an adapter cannot do, and a pass therefore says nothing about.
 
 An adapter declares the optional parts of the protocol that it provides. Without ``restart``, for
-example, no server is ever restarted, and the note lists "restarts (no restart)".
+example, no server is ever restarted, and the note lists "restarts".
 """
 
 from __future__ import annotations
@@ -29,22 +29,20 @@ FAULTS = {
 
 
 def notes_on_left_out(provided: Collection[str], left_out: Collection[str]) -> Iterator[Note]:
-    """Yield a note on the faults that the adapter lacks, and on its own list of omissions. Its
-    caveat names the faults, and its text also the parts of the protocol that would add them."""
+    """Yield a note on the faults that the adapter lacks and on its own list of omissions, and one
+    on the parts of the protocol that would add those faults."""
     lacking = {name: fault for name, fault in FAULTS.items() if name not in provided}
     if KEY_VALUE in provided:  # its own tasks apply, as late as they do
         lacking.pop("apply_turn", None)
     if "reordered_writes" in provided:  # its crashes come between writes
         lacking.pop("disk", None)
-    with_names = [f"{fault} (no {name})" for name, fault in lacking.items()]
-    faults = [*lacking.values()]
     missing = [name for name in DISK_FAULTS if name not in provided]
-    if missing:
-        with_names.append(f"disk faults (no {', '.join(missing)})")
-        faults += disk_phrases(missing)
-    if faults or left_out:
-        caveat = "left out", f"by the adapter: {', '.join([*faults, *left_out])}"
-        yield Note(f"the adapter leaves out {', '.join([*with_names, *left_out])}", caveat=caveat)
+    omissions = ", ".join([*lacking.values(), *disk_phrases(missing), *left_out])
+    if omissions:
+        yield Note(f"by the adapter: {omissions}", label="left out")
+    if lacking or missing:
+        parts = ", ".join([*lacking, *missing])
+        yield Note(f"the adapter does not provide {parts}", is_verbose_only=True)
 
 
 def disk_phrases(missing: Collection[str]) -> list[str]:

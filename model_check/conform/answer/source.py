@@ -21,9 +21,6 @@ from model_check.output.answer import Cause, Row, SourceLine
 from model_check.output.rows import count
 from raft_ref.support.text import listed
 
-MOST_PLACES = 8
-"""The ranges of unreached lines that the caveat names. The note has all."""
-
 
 def located_cause(cause: Cause, group: ViolationGroup[Any], target: Target) -> Cause:
     """Return ``cause`` with all that the check has learnt about its ``group`` after the search."""
@@ -113,8 +110,5 @@ def unreached_note(lines: Sequence[tuple[str, int]]) -> Note:
     for (file, _), group in groupby(keyed, lambda it: it[:2]):
         first, *rest = (number for _, _, number in group)
         places.append(f"{file}:{first}-{rest[-1]}" if rest else f"{file}:{first}")
-    return Note(
-        f"no run has reached these changed lines: {', '.join(places)}",
-        "warning",
-        caveat=("not run", f"{count(len(lines), 'changed line')}: {listed(places, MOST_PLACES)}"),
-    )
+    text = f"{count(len(lines), 'changed line')}: {', '.join(places)}"
+    return Note(text, "warning", label="not run")

@@ -87,7 +87,7 @@ def _notes(result: PlanResult[ReplayedViolation], subject: AdapterSubject) -> It
     """Yield the notes on the plan, and on what the adapter or the network kept it from testing."""
     # A fingerprint is the adapter's digest of a server's state, by which states are merged.
     for warning in subject.tested.endless_fingerprints:
-        yield Note(str(warning), "warning", caveat=("warning", warning.problem))
+        yield Note(str(warning), "warning")
     if result.results and (result.is_tolerated or not result.search_findings):
         provided = subject.init.provided.union(*(search.provided for search in result.results))
         yield from notes_on_left_out(provided, subject.init.left_out)
@@ -98,8 +98,7 @@ def _notes(result: PlanResult[ReplayedViolation], subject: AdapterSubject) -> It
         risk = "without pre-votes, such a candidate can keep the others from campaigning"
         yield Note(f"{habit.name}: {habit.description}; {risk}", is_verbose_only=True)
     if subject.failure is not None:
-        failed = f"has failed, too: {subject.failure.reason}"
-        yield Note(f"the adapter {failed}", "warning", caveat=("adapter", failed))
+        yield Note(f"has failed, too: {subject.failure.reason}", "warning", label="adapter")
     if result.outcome == "passed":
         yield from _notes_on_pass(result, subject)
 
@@ -113,12 +112,11 @@ def _notes_on_pass(
     events = [name for name, times in result.custom_events.items() if name in drawn and not times]
     unreached = ", ".join([*result.missed_scenes, *events])
     if unreached:
-        yield Note(f"no checked run reached {unreached}", caveat=("not reached", unreached))
+        yield Note(unreached, label="not reached")
     space = subject.setup.space
     if space.network != "replayable":
         risk = f"--network {space.network} may hide bugs that need repeated or reordered messages"
-        text = f"detection was measured on the replayable network; {risk}"
-        yield Note(text, caveat=("limits", risk))
+        yield Note(risk, label="limits")
     # A check is vacuous if no run got far enough for it to be able to fail.
     vacuous = judged_vacuously(space, subject.tested.hidden, result.reached)
     yield from describe_vacuous(vacuous, "these searches")
