@@ -39,6 +39,7 @@ from model_check.raft.own_core import mutant_named
 from model_check.raft.vacuity import unreached
 from model_check.simulator.consequences.dependence import blamed_breaches
 from raft_ref.support.text import listed
+from spec.milestones import DESCRIPTIONS
 from spec.monitor.profiles import profile_named
 
 _PAPER_NAMES = {
@@ -183,7 +184,10 @@ def _rows_on_work(result: CheckResult) -> Iterator[Row]:
     yield "explored", describe_figures(found)
     yield "by", _describe_means(result)
     yield "checked for", ", ".join(setup.applicable_properties)
-    yield from reached_rows(found.reached, setup.bounds.milestones)
+    reached, not_reached = reached_rows(found.reached, setup.bounds.milestones)
+    yield reached
+    if found.verdict != "holds":  # a pass has a caveat on them
+        yield not_reached
 
 
 def _describe_means(result: CheckResult) -> str:
@@ -215,16 +219,16 @@ def _notes(result: CheckResult) -> Iterator[Note]:
     yield from notes_on_limits(bounds.features)
     missed = unreached(bounds, found.reached)
     if missed:
-        yield _note_on_unreached(missed)
+        yield from _notes_on_unreached(missed)
 
 
-def _note_on_unreached(missed: Mapping[str, Sequence[str]]) -> Note:
-    """Return a note on the milestones that no run within the bounds reaches.
-
-    ``missed`` has them by the options with which a run does.
-    """
+def _notes_on_unreached(missed: Mapping[str, Sequence[str]]) -> Iterator[Note]:
+    """Yield the caveat that names the milestones which no run within the bounds reaches, and notes
+    that say what they mean. ``missed`` has them by the options with which a run does."""
     named = []
     for options, names in missed.items():
         needs = f" (needs {options})" if options else ""
         named.append(listed(names, MOST_MILESTONES).replace("_", " ").capitalize() + needs)
-    return Note(". ".join(named), label="not reached")
+        described = ", ".join(DESCRIPTIONS[name] for name in names)
+        yield Note(f"in no run {described}{needs}", is_verbose_only=True)
+    yield Note(". ".join(named), label="not reached")

@@ -180,14 +180,19 @@ def _last_commit(moments: Sequence[AnyMoment]) -> int:
 
 
 def _stalled_read(run: AnyReplay) -> int:
-    """Return the number of the action that begins the read on which ``run`` stalls, or else 0."""
-    read = run.violation.read if isinstance(run.violation, Stall) else None
-    if read is None or read.id is None:
+    """Return the number of the action that begins the read on which ``run`` stalls, or else its
+    last read; 0 if it does not stall."""
+    stall = run.violation
+    if not isinstance(stall, Stall):
         return 0
-    request = Occur(read.server, ReadRequest(read.id))
     moments: Sequence[AnyMoment] = run.moments
-    numbers = (number for number, it in enumerate(moments, start=1) if it.action == request)
-    return max(numbers, default=0)
+    reads = {
+        (moment.action.node, moment.action.event.id): number
+        for number, moment in enumerate(moments, start=1)
+        if isinstance(moment.action, Occur) and isinstance(moment.action.event, ReadRequest)
+    }
+    stuck = (number for read, number in reads.items() if read == stall.read)
+    return next(stuck, max(reads.values(), default=0))
 
 
 def joined(parts: Sequence[str]) -> str:

@@ -167,12 +167,13 @@ def test_glue_hides_no_bug(check, pair):
 def test_a_correct_raft_passes_and_reaches_each_situation(check, tmp_path, pair):
     code, text = check(pair, "--json=report.json")
     assert code == 0, text
-    assert "no checked run reached" not in text
     assert "COMMIT-CURRENT-TERM" not in text
-    controls = json.loads((tmp_path / "report.json").read_text())["controls"]
+    report = json.loads((tmp_path / "report.json").read_text())
+    assert "not reached" not in {caveat["label"] for caveat in report["answer"]["caveats"]}
+    controls = report["controls"]
     assert [each["noticed"] for each in controls] == [True] * (2 + ("Drawn" in pair))
 
 
 def test_a_pass_names_the_situations_that_it_did_not_reach(check, only_scenes):
     code, text = check("Compacting Drawn", "--network=fifo")
-    assert (code, "no checked run reached a snapshot of applied entries" in text) == (0, True), text
+    assert (code, "not reached a snapshot of applied entries" in text) == (0, True), text
