@@ -18,30 +18,26 @@ from model_check.kernel.node import Outcome
 from model_check.raft.custom_events import as_custom
 from model_check.raft.most_general import Forged
 from model_check.stepped.describe import (
-    AnyEvent,
     AnyMessage,
     AnyMoment,
     AnyReplay,
     describe_entries,
-    describe_event,
     describe_members,
     describe_message,
+    event_predicate,
     with_own_name,
 )
 from model_check.stepped.describe_violation import violation_effect
-from model_check.stepped.protocol.observed import Arrival
 from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
     Apply,
     ChangeRefused,
-    ChangeRequest,
     ClientRequest,
     ConflictHint,
     ElectionTimeout,
     HeartbeatTimeout,
     InstallSnapshot,
-    NodeId,
     NodeState,
     PreVote,
     PreVoteReply,
@@ -49,15 +45,12 @@ from raft_ref import (
     ReadIndexReply,
     ReadLost,
     ReadReady,
-    Receive,
     RequestVote,
     RequestVoteReply,
-    Restart,
     Restore,
     TimeoutNow,
     role_name,
 )
-from raft_ref.disk import WriteCompleted
 from raft_ref.messages import BasicMessage
 from spec.monitor.run import RuleViolation
 from spec.observation.extensions.pulling import PullMessage
@@ -90,10 +83,6 @@ def kind_of(message: AnyMessage) -> str:
             return "rejection"
         case PreVoteReply(vote_granted=granted):
             return "pre-vote granted" if granted else "pre-vote refused"
-        case RequestVote() | AppendEntries() | PreVote() | TimeoutNow() | InstallSnapshot():
-            return type(message).__name__
-        case ReadIndex():
-            return "ReadIndex"
         case ReadIndexReply(index=index):
             return f"read index {index}"
         case AdapterMessage():
@@ -101,7 +90,7 @@ def kind_of(message: AnyMessage) -> str:
         case Forged():
             return f"forged {kind_of(message.message)}"
         case _:
-            assert_never(message)
+            return type(message).__name__
 
 
 def _adapter_kind(message: AdapterMessage) -> str:
@@ -193,29 +182,7 @@ def heading_of(moment: AnyMoment) -> str:
         case Lose(message):
             return f"lost, from S{message.source}: {brief(message)}"
         case Occur(event=event):
-            return _event(moment.action.node, event)
-
-
-def _event(node: NodeId, event: AnyEvent) -> str:
-    if as_custom(event):
-        return describe_event(node, event)
-    match event:
-        case ElectionTimeout():
-            return "election timeout"
-        case HeartbeatTimeout():
-            return "heartbeat timeout"
-        case ClientRequest(command):
-            return f"a client asks for {command}"
-        case ChangeRequest(members):
-            return f"asked to change the members to {describe_members(members)}"
-        case Restart():
-            return "crash and restart"
-        case WriteCompleted():
-            return "write completed"
-        case Receive() | Arrival():
-            raise AssertionError(f"{event} is no event of the environment")
-        case _:
-            return describe_event(node, event)
+            return event_predicate(event)
 
 
 def cause_of(moment: AnyMoment) -> str:

@@ -28,8 +28,6 @@ from model_check.stepped.protocol.observed import (
 from raft_ref import (
     NOOP,
     Appended,
-    AppendEntries,
-    AppendEntriesReply,
     Apply,
     ApplyTurn,
     ChangeRefused,
@@ -40,7 +38,6 @@ from raft_ref import (
     ElectionTimeout,
     Entry,
     HeartbeatTimeout,
-    InstallSnapshot,
     LeaseExpired,
     Log,
     Message,
@@ -48,23 +45,16 @@ from raft_ref import (
     NodeState,
     NotLeader,
     Output,
-    PreVote,
-    PreVoteReply,
     QuorumCheck,
-    ReadIndex,
-    ReadIndexReply,
     ReadLost,
     ReadReady,
     ReadRequest,
     Receive,
     RequestTimeout,
-    RequestVote,
-    RequestVoteReply,
     ResetElectionTimer,
     Restart,
     Restore,
     Send,
-    TimeoutNow,
     TransferRequest,
     TransferTimeout,
 )
@@ -173,19 +163,6 @@ def _describe_entry(entry: Entry) -> str:
 def describe_message(message: AnyMessage) -> str:
     """A message's kind and fields, without its source and destination."""
     match message:
-        case (
-            RequestVote()
-            | RequestVoteReply()
-            | AppendEntries()
-            | AppendEntriesReply()
-            | PreVote()
-            | PreVoteReply()
-            | TimeoutNow()
-            | InstallSnapshot()
-            | ReadIndex()
-            | ReadIndexReply()
-        ):
-            return f"{type(message).__name__}({_describe_declared(message)})"
         case Forged(sender, forged):
             return f"{describe_message(forged)}, which {server_name(sender)} forged,"
         case AdapterMessage(kind=kind):
@@ -194,7 +171,7 @@ def describe_message(message: AnyMessage) -> str:
                 return with_own_name(describe_message(understood_message), message)
             return f"{_text(kind)}({_describe_fields(message.fields)})"
         case _:
-            assert_never(message)
+            return f"{type(message).__name__}({_describe_declared(message)})"
 
 
 def with_own_name(text: str, message: AnyMessage) -> str:

@@ -29,22 +29,7 @@ from model_check.trace.steps import (
     TraceStep,
     UnmodelledEvent,
 )
-from raft_ref import (
-    AppendEntries,
-    AppendEntriesReply,
-    ChangeRequest,
-    Compact,
-    InstallSnapshot,
-    NodeId,
-    PreVote,
-    PreVoteReply,
-    ReadIndex,
-    ReadIndexReply,
-    ReadReady,
-    RequestVote,
-    RequestVoteReply,
-    TimeoutNow,
-)
+from raft_ref import ChangeRequest, Compact, InstallSnapshot, Message, NodeId, ReadReady
 from spec.describe import entry_text, members_text
 from spec.observation.shared_log import Chain
 
@@ -60,9 +45,7 @@ def describe_observed_message(message: ObservedMessage) -> str:
             return describe_way(message).replace(f"={ELIDED_TERM}", "=?")
         case OpaqueMessage(source, destination, kind):
             return f"{kind} from {server_name(source)} to {server_name(destination)}"
-        case RequestVote() | RequestVoteReply() | AppendEntries() | AppendEntriesReply():
-            return describe_way(message)
-        case PreVote() | PreVoteReply() | TimeoutNow() | ReadIndex() | ReadIndexReply():
+        case _ if isinstance(message, Message):
             return describe_way(message)
         case _:
             assert_never(message)
