@@ -20,8 +20,8 @@ from model_check.explain.bounds import bounds_caveat
 from model_check.explain.causes import ExplainedRun
 from model_check.explain.deviations import notes_on_deviations
 from model_check.explain.exploration import (
+    describe_engine,
     describe_figures,
-    describe_reductions,
     describe_stop,
     notes_on_limits,
     reached_rows,
@@ -182,25 +182,12 @@ def _rows_on_work(result: CheckResult) -> Iterator[Row]:
     if setup.mutant is not None:
         yield "mutant", f"{setup.mutant}: {mutant_named(setup.mutant).title}"
     yield "explored", describe_figures(found)
-    yield "by", _describe_means(result)
+    yield "by", describe_engine(result.engine, found, f"{found.core_calls:,} calls of the core")
     yield "checked for", ", ".join(setup.applicable_properties)
     reached, not_reached = reached_rows(found.reached, setup.bounds.milestones)
     yield reached
     if found.verdict != "holds":  # a pass has a caveat on them
         yield not_reached
-
-
-def _describe_means(result: CheckResult) -> str:
-    """Return how the states were explored: the engine, its workers, reductions and memory use."""
-    found = result.exploration
-    parts = [f"{result.engine} engine", count(found.workers, "worker")]
-    if found.renamings > 1:
-        parts.append(f"{found.orbits:,} states stored, up to {found.renamings} renamings each")
-    parts += describe_reductions(found)
-    parts.append(f"{found.core_calls:,} calls of the core")
-    if found.state_bytes is not None and found.orbits:
-        parts.append(f"{found.state_bytes / found.orbits:.0f} bytes a stored state")
-    return ", ".join(parts)
 
 
 def _notes(result: CheckResult) -> Iterator[Note]:

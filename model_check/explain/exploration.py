@@ -11,6 +11,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from model_check.explain.notes import Note, UntestedNote
 from model_check.kernel.explore import Exploration
 from model_check.kernel.node import M
+from model_check.output.rows import count
 from spec.milestones import MILESTONES, RaftMilestone
 from spec.property_forms import E
 
@@ -23,16 +24,31 @@ def describe_figures(found: Exploration[E, M]) -> str:
     )
 
 
-def describe_reductions(found: Exploration[E, M]) -> Iterator[str]:
-    """Yield a phrase for each technique by which the exploration merged or skipped states."""
+def describe_engine(engine: str, found: Exploration[E, M], *work: str) -> str:
+    """Return how the states were explored: the ``engine``, its workers, each technique by which it
+    merged or skipped states, the phrases on its ``work``, and its use of memory."""
+    parts = [f"{engine} engine", count(found.workers, "worker")]
+    if found.renamings > 1:
+        parts.append(f"{found.orbits:,} states stored, up to {found.renamings} renamings each")
     if found.is_reduced:
-        yield "reduced (so are the figures)"
+        parts.append("reduced (so are the figures)")
     if found.control_states is not None:
         vertices = found.orbits - found.control_states
-        yield f"{found.control_states:,} control states and {vertices:,} diagram vertices stored"
-        yield "depths in changes of control state"
+        stored = f"{found.control_states:,} control states and {vertices:,} diagram vertices stored"
+        parts += [stored, "depths in changes of control state"]
     if found.beam is not None:
-        yield f"a beam of width {found.beam.width}, seed {found.beam.seed}"
+        parts.append(f"a beam of width {found.beam.width}, seed {found.beam.seed}")
+    parts += work
+    if found.state_bytes is not None and found.orbits:
+        parts.append(f"{found.state_bytes / found.orbits:.0f} bytes a stored state")
+    return ", ".join(parts)
+
+
+def describe_length(found: Exploration[E, M]) -> str:
+    """Return the number of actions to the violation, after "≤" if a shorter run may exist."""
+    if found.violation is None:
+        return ""
+    return f"{'' if found.is_shortest else '≤ '}{found.depth}"
 
 
 def reached_rows(

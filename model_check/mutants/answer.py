@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable, Sequence
 
+from model_check.explain.exploration import describe_length
 from model_check.output.answer import Answer, Section, Table
 from model_check.output.expected_results import expected_results_answer, stop_row
 from model_check.output.rows import count
@@ -53,7 +54,7 @@ def _row(run: MutantRun) -> list[str]:
         run.verdict,
         _violated_properties(run),
         "" if run.first_breach is None else run.first_breach.rule.id,
-        _counterexample_length(run),
+        describe_length(run.result.exploration),
         f"{run.result.exploration.states:,}",
         f"{run.seconds:.1f}",
     ]
@@ -65,11 +66,3 @@ def _violated_properties(run: MutantRun) -> str:
     if run.tripped:
         return f"{', '.join(run.tripped)} (auxiliary alone)"
     return run.killed_by or ""
-
-
-def _counterexample_length(run: MutantRun) -> str:
-    """Return the number of actions to the violation, after "≤" if a shorter run may exist."""
-    found = run.result.exploration
-    if found.violation is None:
-        return ""
-    return f"{'' if found.is_shortest else '≤ '}{found.depth}"

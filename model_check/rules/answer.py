@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 
+from model_check.explain.exploration import describe_length
 from model_check.liveness.mutants import LivenessBugRun
 from model_check.liveness.study_answers import (
     COMMON_ASSUMPTIONS,
@@ -113,7 +114,7 @@ def necessity_table(runs: Iterable[RuleRun]) -> Table:
             run.rule.id,
             run.need,
             run.breaks or "",
-            _steps_of(run),
+            describe_length(run.explored[-1].exploration),
             "; and ".join(str(each.search) for each in run.explored),
             f"{sum(each.exploration.states for each in run.explored):,}",
             f"{sum(each.exploration.seconds for each in run.explored):.1f}",
@@ -121,14 +122,6 @@ def necessity_table(runs: Iterable[RuleRun]) -> Table:
         for run in runs
     ]
     return Table(("without", "need", "breaks", "steps", "within", "states", "seconds"), rows)
-
-
-def _steps_of(run: RuleRun) -> str:
-    """The length of the run to the violation."""
-    if run.breaks is None:
-        return ""
-    found = run.explored[-1].exploration
-    return f"{'' if found.is_shortest else '≤ '}{found.depth}"
 
 
 def _run_sections(runs: Iterable[RuleRun]) -> Iterator[Section]:

@@ -11,6 +11,7 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import Any
 
+from model_check.explain.story import joined
 from model_check.findings.grouping import ViolationGroup
 from model_check.output.answer import Row, SearchCase
 from model_check.output.rows import count
@@ -30,8 +31,7 @@ def reason_without_findings(result: PlanResult[CounterexampleT]) -> str:
     runs = random_runs(result)
     work = [f"{runs:,} random runs"] if runs else []
     work += _other_searches(result)
-    listed = filter(None, (", ".join(work[:-1]), *work[-1:]))
-    return f"no violation found in {' and '.join(listed)}"
+    return f"no violation found in {joined(work)}"
 
 
 def tolerance_headline(causes: Sequence[ViolationGroup[Any]], why_incomplete: str | None) -> str:

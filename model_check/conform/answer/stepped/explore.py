@@ -21,14 +21,13 @@ from model_check.conform.answer.stepped.summary import (
 from model_check.explain.advice import advice_after_stop
 from model_check.explain.bounds import bounds_caveat
 from model_check.explain.exploration import (
+    describe_engine,
     describe_figures,
-    describe_reductions,
     describe_stop,
     reached_rows,
     warnings,
 )
 from model_check.explain.notes import Note, notes_on_unsent
-from model_check.output.rows import count
 from model_check.stepped.coverage import Untested, describe_shortfalls
 from model_check.stepped.describe import server_name
 from model_check.stepped.exploring.exploration import Conformance
@@ -42,13 +41,15 @@ def explore_summary(result: Conformance) -> SearchSummary:
     rules = rules_row(
         setup, result.unjudged, result.steps_judged, sent=result.sent, provided=result.provided
     )
+    local_states = f"{result.local_states:,} local states"
+    calls = f"{result.adapter_calls:,} steps asked of the adapter"
     has_disk = "disk" not in result.hidden
     return SearchSummary(
         reason=_reason_without_findings(result),
         checked=f"{found.states:,} states",
         rows=[
             ("explored", describe_figures(found)),
-            ("by", _describe_engine(result)),
+            ("by", describe_engine(result.engine, found, local_states, calls)),
             ("properties", ", ".join(result.judged)),
             rules,
             *reached_rows(found.reached, result.milestones),
@@ -79,17 +80,6 @@ def _reason_without_findings(result: Conformance) -> str:
     if result.verdict == "inconclusive":
         return _inconclusive_reason(result)
     return "everything within the bounds was explored, and nothing is violated"
-
-
-def _describe_engine(result: Conformance) -> str:
-    found = result.exploration
-    parts = [f"{result.engine} engine", count(found.workers, "worker")]
-    parts += describe_reductions(found)
-    parts.append(f"{result.local_states:,} local states")
-    parts.append(f"{result.adapter_calls:,} steps asked of the adapter")
-    if found.state_bytes is not None:
-        parts.append(f"{found.state_bytes / max(found.orbits, 1):.0f} bytes a stored state")
-    return ", ".join(parts)
 
 
 def _inconclusive_reason(result: Conformance) -> str:

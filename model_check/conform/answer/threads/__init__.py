@@ -21,6 +21,7 @@ from model_check.kernel.monitor import TOTALITY
 from model_check.output.answer import FIRST_ONLY, Answer, Cause, Replay, Row, Section
 from model_check.output.rows import count
 from model_check.support.stop_reason import limit_of
+from model_check.wire.answer import describe_counts
 from model_check.world.runner.process import printed_text
 from model_check.world.search import RUNS, WORLD_RUNS, ThreadedResult
 from model_check.world.tally import SimilarViolations
@@ -168,8 +169,7 @@ def _describe_sample(result: ThreadedResult) -> str:
 
 def _sections(work: ThreadedWork) -> Iterator[Section]:
     """Yield the events in all runs, and the output of a single run."""
-    counts = (f"{name} {number:,}" for name, number in work.result.reached.items() if number)
-    yield Section(rows=[("reached", ", ".join(counts))])
+    yield Section(rows=[("reached", describe_counts(work.result.reached))])
     lines = printed_text(work.output).splitlines() if work.output else []
     if lines:
         yield Section(title="The servers have printed:", lines=lines)
