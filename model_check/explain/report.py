@@ -136,7 +136,6 @@ def exploration_report(
         found,
         command=command,
         engine=engine,
-        seconds=round(found.seconds, 3),
         reduced=found.is_reduced,
         shortest=found.is_shortest,
         reached=reached_report(found.reached, milestones),

@@ -188,7 +188,6 @@ def dead_ends_report(found: DeadEnds) -> DeadEndsReport:
         mutant=found.setup.mutant,
         bounds=found.setup.described_bounds(),
         network=found.setup.network,
-        seconds=round(found.seconds, 3),
         actions=found.run and [describe_action(each.action) for each in found.run.moments],
     )
 
@@ -209,7 +208,6 @@ def _cell_part(cell: LivenessCell) -> LivenessCellPart:
         cell.result,
         column=cell.column,
         assumptions_in_words=dict(assumption_rows(cell.result)),
-        seconds=round(cell.result.seconds, 3),
         reproduce=cell.command,
         failures=failures,
     )

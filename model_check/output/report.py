@@ -124,11 +124,14 @@ def _cause_part(cause: Cause) -> AnswerCause:
 
 def part_from(kind: type[StructT], source: object, **others: object) -> StructT:
     """Return a validated struct of type ``kind``. Fields that ``others`` does not give are copied
-    from the attributes of ``source`` with the same names."""
+    from the attributes of ``source`` with the same names; ``seconds`` to the millisecond."""
     names = [
         name for name in kind.__struct_fields__ if name not in others and hasattr(source, name)
     ]
     fields = {name: getattr(source, name) for name in names} | others
+    seconds = fields.get("seconds")
+    if isinstance(seconds, float):
+        fields["seconds"] = round(seconds, 3)
     if issubclass(kind, Report):  # the answer is added when the report is written
         fields.pop("answer", None)
     return msgspec.convert(fields, kind, from_attributes=True)

@@ -315,13 +315,8 @@ def necessity_report(
 
 def _search_part(each: Explored) -> SearchPart:
     found = each.exploration
-    return part_from(
-        SearchPart,
-        found,
-        within=each.search,
-        shortest=found.violation is not None and found.is_shortest,
-        seconds=round(found.seconds, 3),
-    )
+    is_shortest = found.violation is not None and found.is_shortest
+    return part_from(SearchPart, found, within=each.search, shortest=is_shortest)
 
 
 def _run_part(each: Explored) -> RunPart | None:

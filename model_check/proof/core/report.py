@@ -7,7 +7,7 @@ from typing import Annotated, Literal
 
 from msgspec import Meta
 
-from model_check.output.report import Count, Duration, Report, ReportPart
+from model_check.output.report import Count, Duration, Report, ReportPart, part_from
 from model_check.proof.core.case_proofs import CaseResult
 from model_check.proof.core.goals import GoalKind
 from model_check.proof.core.path_questions import PathCover, PathPart
@@ -145,19 +145,15 @@ class ProvePathsReport(Report, frozen=True, kw_only=True):
 
 def _case_part(case: CaseResult) -> ProofCasePart:
     found = [
-        OpenGoalPart(
-            kind=each.kind,
-            name=each.name,
+        part_from(
+            OpenGoalPart,
+            each,
             place=each.line and place_of(each.line),
-            solver=each.solver,
             example=each.example and [as_python(it) for it in each.example],
         )
         for each in case.open_goals
     ]
-    counts = {"goals": case.goals, "asked": case.asked, "queries": case.queries}
-    return ProofCasePart(
-        name=case.name, seconds=case.seconds, open=found, compared=case.compared, **counts
-    )
+    return part_from(ProofCasePart, case, open=found)
 
 
 def _breach_part(breach: RuleBreach) -> CoreBreachPart:
@@ -176,21 +172,16 @@ def _breach_part(breach: RuleBreach) -> CoreBreachPart:
 
 def core_part(proof: CoreProof) -> CorePart:
     """A proof of the core, as a part of a report."""
-    return CorePart(
-        verdict=proof.verdict,
+    return part_from(
+        CorePart,
+        proof,
         subject=proof.subject.title,
         features=[name for name in PROVED_FEATURES if name in proof.features],
         assumptions=[
             each.statement
             for each in assumptions_for(proof.features, is_asynchronous=proof.is_asynchronous)
         ],
-        clusters=proof.clusters,
-        quorums=proof.quorums,
-        obstacle=proof.obstacle,
-        seconds=round(proof.seconds, 3),
         cases=[_case_part(each) for each in proof.cases],
-        left_out=proof.left_out,
-        received=proof.received,
         functions=sorted({name for each in proof.cases for name in each.functions}),
         breach=_breach_part(proof.breach) if proof.breach else None,
     )

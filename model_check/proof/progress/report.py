@@ -7,7 +7,7 @@ from typing import Annotated, Literal
 
 from msgspec import Meta
 
-from model_check.output.report import Count, Duration, Report, ReportPart
+from model_check.output.report import Count, Duration, Report, ReportPart, part_from
 from model_check.proof.core.prove import CoreVerdict
 from model_check.proof.core.replay import as_python
 from model_check.proof.core.report import CorePart
@@ -73,25 +73,17 @@ class ProveProgressReport(Report, frozen=True, kw_only=True):
 def progress_part(proof: ProgressProof) -> ProgressPart:
     """A proof of progress, as a part of a report."""
     lemmas = [
-        OpenLemmaPart(
-            name=name,
-            statement=statement,
-            case=case,
-            example=example and [*map(as_python, example)],
-        )
-        for name, statement, case, example in proof.open_lemmas
+        part_from(OpenLemmaPart, lemma, example=lemma.example and [*map(as_python, lemma.example)])
+        for lemma in proof.open_lemmas
     ]
-    return ProgressPart(
-        verdict=proof.verdict,
+    return part_from(
+        ProgressPart,
+        proof,
         features=sorted(proof.features),
         assumptions=(*ASSUMPTIONS, f"of the minority: {OF_MINORITY}"),
         in_prose=IN_PROSE,
-        obstacle=proof.obstacle,
-        goals=proof.goals,
         open=lemmas,
-        runs=proof.runs,
         stuck=_stuck_part(proof.stuck) if proof.stuck else None,
-        seconds=round(proof.seconds, 3),
     )
 
 
