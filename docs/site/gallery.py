@@ -7,13 +7,8 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from model_check.pages.environment import rule_page
-from model_check.pages.pages import (
-    MutantPage,
-    gallery_templates,
-    write_mutant_pages,
-    write_template,
-)
+from model_check.pages.environment import rule_page, write_page
+from model_check.pages.pages import MutantPage, gallery_templates, write_mutant_pages
 from model_check.raft.most_general import most_general_steps
 from model_check.raft.mutants.catalogue import MUTANTS
 from model_check.raft.mutants.mutant import Mutant
@@ -47,12 +42,12 @@ def write_gallery(site: Path) -> None:
     directory = site / "gallery"
     pages = gallery_templates(directory, site="../")
     write_mutant_pages(pages, [*map(kept_page, MUTANTS.values())], directory)
-    write_template(pages, "rules", directory / "rules.html")
-    write_template(pages, "proof_page", directory / "proof.html")
+    write_page(pages, "rules", directory / "rules.html")
+    write_page(pages, "proof_page", directory / "proof.html")
     for rule in ALL_RULES:
         run, breach = None if rule.serves_liveness else run_without(rule), None
         if run is not None:
             checker = RuleChecker(features=NECESSITY[rule.id].searches[0].features)
             broken = rule_violations(run.initial, most_general_steps(run.moments), checker)
             breach = next((each for each in broken if each.rule is rule), None)
-        write_template(pages, "rule", site / rule_page(rule.id), rule=rule, run=run, breach=breach)
+        write_page(pages, "rule", site / rule_page(rule.id), rule=rule, run=run, breach=breach)

@@ -58,22 +58,23 @@ def liveness_answer(table: LivenessTable) -> Answer:
     stopped = _unfinished(table).total()
     if stopped:
         cases = f"{len(table.cells) - stopped} of {cases}"
+    variations = _VARIED.format(len(table.variations)) if table.variations else ""
     return Answer(
         verdict=table.verdict,
-        headline=headline(table),
+        headline=_headline(table),
         causes=[_cause(table, cell, failure) for cell, failure in examples],
         checked=f"{cases} of {table.subject}",
-        caveats=[*_live_cases(table), *limit_rows(table)],
+        caveats=[*_live_cases(table), *_limit_rows(table)],
         advice=advice,
         sections=[
-            Section(rows=figure_rows(table)),
+            Section(rows=[("variations", variations), ("explored", describe_size(table.cells))]),
             *_result_sections(table),
             *(lasso_section(cell, failure) for cell, failure in examples),
         ],
     )
 
 
-def headline(table: LivenessTable) -> str:
+def _headline(table: LivenessTable) -> str:
     """The reason for the verdict."""
     if table.verdict == "live":
         return "under these assumptions, every run ends with a leader that stays and commits"
@@ -146,7 +147,7 @@ def _live_cases(table: LivenessTable) -> Iterator[Row]:
         yield "live in", f"{live} of {rows} with {_setup(column[0])}"
 
 
-def limit_rows(table: LivenessTable) -> Iterator[Row]:
+def _limit_rows(table: LivenessTable) -> Iterator[Row]:
     """Yield the assumptions that cover all rows of the table, and what else limits its verdict."""
     cells = table.cells
     results = [cell.result for row in table.rows for cell in row]
@@ -179,12 +180,6 @@ def _comparison(table: LivenessTable) -> str:
         return "has no failure of its own: the unchanged core fails alike in these cases"
     where = f" in {len(table.of_mutant)} of these cases" * (len(table.cells) > 1)
     return f"has a failure that the unchanged core lacks{where}"
-
-
-def figure_rows(table: LivenessTable) -> list[Row]:
-    """The size of the searches."""
-    variations = _VARIED.format(len(table.variations)) if table.variations else ""
-    return [("variations", variations), ("explored", describe_size(table.cells))]
 
 
 def _result_sections(table: LivenessTable) -> Iterator[Section]:

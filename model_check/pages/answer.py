@@ -9,7 +9,7 @@ from model_check.explain.causes import ExplainedRun
 from model_check.linearizability.judging import JudgedHistory
 from model_check.output.answer import Answer, Finding
 from model_check.output.rows import by_label, joined
-from model_check.pages.environment import write_page
+from model_check.pages.environment import environment, write_page
 from model_check.pages.history import history_timeline
 from model_check.wire.answer import QuotedMessages
 from model_check.wire.quotes import quoted_fields, quoted_what
@@ -22,8 +22,9 @@ def write_answer(answer: Answer, command: str, path: Path) -> None:
     breaches = filter(None, (run.first_breach for run in drawn if run))
     rules = {breach.rule.id: breach.rule for breach in breaches}
     write_page(
-        path,
+        environment(),
         "answer",
+        path,
         answer=answer,
         command=command,
         rules=rules.values(),

@@ -21,7 +21,6 @@ from pygments import highlight
 from pygments.formatters import HtmlFormatter
 from pygments.lexers import get_lexer_by_name
 
-from model_check.findings.settings import settings_phrase
 from model_check.output.files.kinds import PAGE
 from model_check.output.files.writer import write
 from model_check.pages.captions import alarms_of
@@ -74,8 +73,7 @@ def environment(*packages: str, site: str | None = None) -> Environment:
         bytecode_cache=_COMPILED[packages, site],
     )
     environment.globals |= {"site": site, "rules_by_id": RULES_BY_ID, "state_view": state_view}
-    environment.globals |= {"log_table": log_table, "timeline": timeline}
-    environment.globals |= {"alarms_of": alarms_of, "settings_phrase": settings_phrase}
+    environment.globals |= {"log_table": log_table, "timeline": timeline, "alarms_of": alarms_of}
     environment.filters |= {
         "clause": violation_clause,
         "plain_name": plain_name,
@@ -98,13 +96,13 @@ def environment(*packages: str, site: str | None = None) -> Environment:
     return environment
 
 
-def write_page(path: Path, template: str, /, **values: object) -> None:
-    """Write ``template`` to ``path`` as one self-contained page, without network or scripts.
+def write_page(pages: Environment, template: str, path: Path, /, **values: object) -> None:
+    """Render a ``template`` of ``pages`` with ``values``, and write it to ``path``.
 
     Raises:
         OSError: if it cannot be written.
     """
-    write(path, PAGE, environment().get_template(f"{template}.html.j2").render(values))
+    write(path, PAGE, pages.get_template(f"{template}.html.j2").render(values))
 
 
 def _without_controls(value: object) -> object:

@@ -17,16 +17,14 @@ from pathlib import Path
 
 from jinja2 import Environment
 
-from model_check.liveness import answer, wording
+from model_check.liveness import wording
+from model_check.liveness.answer import liveness_answer
 from model_check.liveness.assumptions import Assumptions
 from model_check.liveness.lasso import Lasso
 from model_check.liveness.marks import FAILURES
 from model_check.liveness.table import LivenessCell, LivenessTable
-from model_check.output.answer import Row
-from model_check.output.files.kinds import PAGE
-from model_check.output.files.writer import write
 from model_check.pages.diagram import Diagram, diagram
-from model_check.pages.environment import environment
+from model_check.pages.environment import environment, write_page
 from model_check.pages.routes import Point
 from model_check.raft.mutants.mutant import Mutant
 
@@ -50,8 +48,7 @@ def liveness_templates(directory: Path, site: str | None) -> Environment:
     pages = environment(site=site)
     pages.globals |= {
         "wording": wording,
-        "headline": answer.headline,
-        "summary_rows": _summary_rows,
+        "answer_of": liveness_answer,
         "kinds": FAILURES,
         "places": _places,
         "links": _links,
@@ -59,11 +56,6 @@ def liveness_templates(directory: Path, site: str | None) -> Environment:
         "cell_page": _cell_page,
     }
     return pages
-
-
-def _summary_rows(table: LivenessTable) -> list[Row]:
-    rows = ("checked", table.subject), *answer.limit_rows(table), *answer.figure_rows(table)
-    return [(label, text) for label, text in rows if text]
 
 
 def _cell_page(cell: LivenessCell, row: int, column: int) -> str:
@@ -74,8 +66,7 @@ def write_tables(
     pages: Environment, directory: Path, tables: Sequence[LivenessTable], **studies: object
 ) -> None:
     """Write the index of the tables, and the page of each cell that fails."""
-    index = pages.get_template("liveness.html.j2").render(studies, tables=tables)
-    write(directory / "index.html", PAGE, index)
+    write_page(pages, "liveness", directory / "index.html", tables=tables, **studies)
     for table in tables:
         for row, cells in enumerate(table.rows, start=1):
             for column, cell in enumerate(cells, start=1):
@@ -98,9 +89,10 @@ def write_cell(
     mutant: Mutant | None = None,
 ) -> None:
     """Write the page with the lassos of a cell."""
-    template = pages.get_template("lassos.html.j2")
-    page = template.render(cell=cell, heading=title, explanation=explanation, mutant=mutant)
-    write(stem.with_suffix(".html"), PAGE, page)
+    path = stem.with_suffix(".html")
+    write_page(
+        pages, "lassos", path, cell=cell, heading=title, explanation=explanation, mutant=mutant
+    )
 
 
 def _diagrams(lasso: Lasso) -> Iterator[tuple[str, Diagram]]:

@@ -16,10 +16,8 @@ from jinja2 import Environment
 from model_check.explain.bounds import describe_bounds
 from model_check.explain.statements import STATEMENTS, describe_exercised
 from model_check.liveness.step_bugs import STEP_BUGS
-from model_check.output.files.kinds import PAGE
-from model_check.output.files.writer import write
 from model_check.pages.diagram import diagram
-from model_check.pages.environment import environment
+from model_check.pages.environment import environment, write_page
 from model_check.pages.proof import proof_drawing
 from model_check.raft.check import RaftReplay, Setup
 from model_check.raft.monitored import core_steps
@@ -75,7 +73,7 @@ def write_rules(directory: Path) -> None:
 
     Raises: OSError: if it cannot be written.
     """
-    write_template(gallery_templates(directory), "rules", directory / "rules.html")
+    write_page(gallery_templates(directory), "rules", directory / "rules.html")
 
 
 def gallery_templates(directory: Path, site: str | None = None) -> Environment:
@@ -98,21 +96,16 @@ def gallery_templates(directory: Path, site: str | None = None) -> Environment:
     return pages
 
 
-def write_template(pages: Environment, template: str, path: Path, **values: object) -> None:
-    """Write the page of a template."""
-    write(path, PAGE, pages.get_template(f"{template}.html.j2").render(values))
-
-
 def write_mutant_pages(pages: Environment, results: Sequence[MutantPage], directory: Path) -> None:
     """Write the page of each result, and their index."""
-    write_template(pages, "mutants", directory / "index.html", results=results)
+    write_page(pages, "mutants", directory / "index.html", results=results)
     for number, result in enumerate(results):
         run = result.run
         breach = None
         if run is not None:
             checker = result.mutant.bounds.checker
             breach = next(rule_violations(run.initial, core_steps(run.moments), checker), None)
-        write_template(
+        write_page(
             pages,
             "mutant",
             directory / f"{result.mutant.id}.html",
