@@ -4,7 +4,7 @@
 a `model_check.output.answer.Answer` from its subject, and ends with `answers.give_answer`.
 
 A module has the name of its command, such as `check` or `conform_play`, or of one option:
-`against`, `baseline`, `coverage`, `github` and `verbose`. The others serve several commands:
+`against`, `baseline`, `github` and `verbose`. The others serve several commands:
 
 - `command`, `subcommands` and `help` have the click classes and the help, and `options` the shared
   options. `plan` and `conform_shared` have those of ``check`` and ``conform``.

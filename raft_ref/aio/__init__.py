@@ -14,6 +14,16 @@ Importing this package patches nothing. From the top down:
 - `disk_faults` lets their calls fail, and `unsynced` and `damage` say what a crash leaves.
 - `choices` settles what Linux leaves open, such as the order of a directory.
 - `loop` is the event loop, and `server` the class that the user writes.
+
+The other modules each serve one of these:
+
+- Start and end: `serving` is the main function, `errors` refuses what cannot be simulated, and
+  `old_data` hides the files of a real run. `stopping`, `uncaught` and `swallowed` judge exceptions.
+- Guesses about the Raft: `traits` holds them, and `unconfirmed` lets a doubtful one cost the pass.
+  `message_fields`, `message_kinds` and `entry_terms` find Figure 2 in its messages and entries.
+- Clients: `client_events`, `client_reports` and `leases`.
+- Power losses: `losses`, with `file_data` for contents, `journal` for names, and `database_files`.
+- Time: `sleeps` tells a pause from a timer, and `slowness` explains a slow check.
 """
 
 from raft_ref.aio.errors import CallFailed, WriteRefused

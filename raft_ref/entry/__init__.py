@@ -8,6 +8,10 @@ If the project itself imports the checker, `private_spec` keeps the two packages
 
 The entry points are in ``raft_ref`` because other projects are unlikely to have a package of that
 name. They are launchers: each sets the path, and then starts a function of the checker by its name.
+
+- `cli` is the console script, and `core_adapter` runs the core behind an adapter.
+- `pytest_plugin` adds ``raft-ref conform`` to pytest, and `findings` keeps a failed test's run.
+- `class_adapter` runs a class from a test file as an adapter, with `definitions` and `stand_ins`.
 """
 
 from __future__ import annotations

@@ -3,6 +3,8 @@
 An adapter is a file with one subclass of `Program`. raft-ref makes an instance of it for each life
 of each server, on that server's simulated machine. So the instance reaches the server by its own
 client protocol, with any client library, and can read the server's files.
+
+`settings` loads and checks such a class, `values` converts what it returns, and `client` runs it.
 """
 
 from __future__ import annotations

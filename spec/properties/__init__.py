@@ -4,9 +4,14 @@ Each property is one class, whose docstring states it, in the words of the paper
 A property judges the states, events and outputs of the servers of a cluster, never the code that
 produced them. `spec.property_forms` explains the forms of properties.
 
+- `figure_3` has the paper's five, and `figure_3_fast` forms of three of them for long logs.
+- `auxiliary`, `term_order`, `snapshots`, `reads` and `answers` have the other safety properties.
+- `key_value` and `accounting` need only what clients see. `progress` demands a reaction.
+- `changes` and `sorted_sets` make the checks fast.
+
 To add a property:
 
-1. Add a class to `_EXPLORED`, with the milestones that a violation needs.
+1. Write its class in one of these modules, and add it to `_EXPLORED`, with the features it needs.
 2. Prove it in ``spec/proof/obligations.py``, or exempt it in ``tests/proof/test_proof.py``.
 3. If traces can show it, add it to ``model_check/trace/cluster_properties.py``.
 """

@@ -12,6 +12,9 @@ A rule is a predicate over an `ObservedStep`, a step as an outside monitor obser
 of the rule: one sentence, shown to users. Each rule cites the paper ("Fig. 2" is the box on page
 4), and names the function of `raft_ref` that implements it.
 
+There is a module for each topic: `term`, `vote`, `election`, `log`, `append`, `commit`, `apply`,
+`restart`, `message` and `client`. The rules of features are in `spec.extensions`.
+
 ``CONTRIBUTING.md`` says how to add a rule.
 """
 
