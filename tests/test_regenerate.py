@@ -36,9 +36,7 @@ def test_a_search_is_announced_and_so_is_every_run_of_another_length(added, monk
     assert ("run this command again" in done.output) == bool(added)
 
 
-@pytest.mark.parametrize(
-    "kind", ["", "tables", "locks", "kept-runs", "known-answers", "unsat-cores", "findings"]
-)
+@pytest.mark.parametrize("kind", ["", "tables", "locks", "kept-runs", "unsat-cores", "findings"])
 def test_an_unknown_name_is_a_usage_error(kind):
     done = CliRunner().invoke(main, f"--check {kind} nonsense")
     assert done.exit_code == 2

@@ -13,7 +13,7 @@ from tests.regenerate import Files
 
 QUICK = ("schemas", "kept-runs", "locks", "tables", "state-graph", "safety-pictures")
 """In this order, since the tables are made from the files before them."""
-SLOW = ("known-answers", "smallest-bounds", "what-to-log", "unsat-cores", "findings")
+SLOW = ("smallest-bounds", "what-to-log", "unsat-cores", "findings")
 """These take minutes even if nothing is stale, and the last builds other implementations."""
 
 
@@ -33,7 +33,7 @@ def generated(kind: str, names: tuple[str, ...]) -> Files:
 @click.option("--check", is_flag=True, help="Write nothing, and exit with 1 if a file is stale.")
 def main(*, kind: str | None, names: tuple[str, ...], check: bool) -> None:
     """Write and name the generated files that are stale: those of the quick kinds, of KIND, or
-    of `all`. NAME selects among kept runs, locks, known answers, unsat cores or findings."""
+    of `all`. NAME selects among kept runs, locks, unsat cores or findings."""
     kinds = QUICK if kind is None else (*QUICK, *SLOW) if kind == "all" else (kind,)
     is_stale = False
     for each in kinds:
