@@ -55,6 +55,8 @@ def proof_answer(
             Section(title=SCOPE_TITLE, rows=[*_scope_rows(properties, extended)]),
         ],
     )
+    # ``proof.findings`` has a result for each obligation and solver, and ``proof.unknown`` those
+    # without a proof. No attempt is made once time is up, or a counterexample is known.
     untried = len({each.name for each in proof.unknown if each.attempts == 0})
     if failure and (failure.example or failure.run):
         causes = []

@@ -83,6 +83,7 @@ def _candidacy(server: int, term: int) -> list[ProofStep]:
     return [
         ProofStep("enter-term", server, {"timed_out": True, "new_term": term}),
         ProofStep("vote", server, {"timed_out": True, "has_new_vote": True, "new_vote": server}),
+        # Role 0 is a follower, and 1 a candidate.
         ProofStep("change-role", server, {"timed_out": True, "new_role": 1}),
     ]
 
@@ -102,6 +103,7 @@ def _election(server: int, voter: int, term: int) -> list[ProofStep]:
 
 
 def _log_of(entry: Entry, length: int = 1) -> dict[str, Any]:
+    """The constants of a new log that has ``entry`` at each of its indexes."""
     return {"new_length": length, "new_entry": lambda index: entry, "first_removed": length}
 
 

@@ -1,4 +1,10 @@
-"""A failed proof of the rules in words: the claim, and a step that breaks it."""
+"""A failed proof of the rules in words: the claim, and a step that breaks it.
+The proof that Raft's rules imply its safety is an induction, split into *obligations* for a solver.
+One of the kind "initiation" says that an invariant holds at first, and one of the kind
+"consecution" that an *action* of a server preserves it. If one fails, as when the user leaves out a
+rule, z3 may find a small counterexample. `answer` calls this module to print that as servers, logs
+and messages. In z3's model, each server, entry or message is just a number.
+"""
 
 from __future__ import annotations
 
@@ -85,6 +91,7 @@ def failure_rows(failure: ProofFailure) -> Iterator[Row]:
         return
     example = _Example(failure, failure.example)
     yield from example.rows(does)
+    # Name the hypotheses that were left out, and that the counterexample breaks.
     lost = next((it for it in proof.obligations() if it.name == own.name), own).only(without)
     ignored = [name for name, formula in lost.items() if not example.value(formula)]
     yield from (("left out", stated(name)) for name in ignored[:2])
@@ -138,6 +145,7 @@ class _Example:
     def _history(self, claim: Expr, state: ClusterState) -> str:
         """The last facts that a false instance of a claim reads, beyond the servers' states."""
         for part in subgoals(claim):
+            # Variables have names like ``n_1``. Those that `subgoals` has freed take each value.
             leaves = {it for it in subexpressions(part) if re.fullmatch(r"[a-z]_\d+", it.head)}
             bound = (each for it in subexpressions(part) for each in it.bound)
             free = {it.head: self._ranges[it.sort] for it in sorted(leaves - {*bound}, key=str)}

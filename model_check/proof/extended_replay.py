@@ -1,5 +1,8 @@
 """Replaying observed steps as actions of the extended proof, with their formulas evaluated.
 
+The *extended proof* (`spec.proof.extended`) covers asynchronous disks and membership changes. It
+splits a step into *actions*, each with hypotheses, some *constants* such as the new term, and
+formulas for the next state. Here that state is a dict from each symbol to its value or function.
 As in `replay`, no solver is asked. Here the actions are found from the steps of real servers. So a
 replay shows that such servers satisfy the hypotheses of the proof, and that its state follows
 theirs; or, if they break a rule, which invariant is lost.
@@ -67,6 +70,7 @@ class ExtendedReplay:
 
     def __post_init__(self) -> None:
         first = self.steps[0].before
+        # By server: the durable state, followed by the outstanding writes, oldest first.
         self._writes = {each: [first.state.persistent] for each in self.servers}
         self._evaluators: dict[int, tuple[Expr, Callable[[Interpretation], object]]] = {}
         self._verdicts: dict[str, tuple[tuple[object, ...], bool]] = {}
@@ -108,6 +112,7 @@ class ExtendedReplay:
         """The invariants that do not hold now."""
         for name, (formula, parts) in _invariants().items():
             read = tuple(self.state[part] for part in parts)
+            # An invariant is evaluated again only if a part of the state that it reads is new.
             if name not in self._verdicts or self._verdicts[name][0] != read:
                 self._verdicts[name] = read, self.value(formula, self.state)
         return tuple(name for name, (_, holds) in self._verdicts.items() if not holds)
@@ -146,6 +151,7 @@ class ExtendedReplay:
             yield step
 
     def _atomic_step(self, step: ObservedStep, given: dict[str, Any]) -> None:
+        """Take the actions of a step or a part of one, in the order in which the proof has them."""
         after = step.after.state
         quorums = self.domains["Quorum"]
         given = given | {"effective_index": _effective_within(step)}
@@ -185,6 +191,7 @@ class ExtendedReplay:
     def _term_vote_and_role(self, step: ObservedStep, given: dict[str, Any]) -> None:
         after = step.after.state
         node = step.after.id
+        # 0 is a follower, 1 a candidate, and 2 a leader. Only "win-election" makes a leader.
         role = role_number(after)
         if not step.keeps_term:
             self._take(
@@ -209,6 +216,8 @@ class ExtendedReplay:
         term = step.after.state.current_term
         own = self.state["log_entry"]
         leaders = self.state["leader_entry"]
+        # The proof also knows the entries within a snapshot. Up to ``stays``, they are the server's
+        # own; beyond it, those of the leader whose snapshot has replaced the log.
         before = max(step.before.state.log.snapshot_index, self.state["commit_index"](node))
         stays = (
             max(before, self.state["ever_applied"](node)) if step.replaces_log else log.last_index
@@ -235,6 +244,7 @@ class ExtendedReplay:
         node = left.id
         state = left.state
         evidence = left.evidence
+        # If the crash loses nothing, the proof needs no action for it.
         if left.disk is None or (state.persistent == self._writes[node][0] == self._memory[node]):
             self._store(state.persistent, given)
             return
@@ -260,6 +270,7 @@ class ExtendedReplay:
         self._store(server.state.persistent if is_done else server.durable, given)
 
     def _store(self, durable: PersistentState, given: dict[str, Any]) -> None:
+        """Make a state durable: submit it unless it is among the writes, and complete all up to it."""
         writes = self._writes[node := given["server"]]
         if durable not in writes:
             self._submit(durable, given)

@@ -50,7 +50,8 @@ DOMAINS = (
     FiniteDomains(max_number=3, entries=2, messages=2),
     FiniteDomains(max_number=3, entries=3, messages=4),
 )
-"""Searched in this order. (The first has no leaders: their role is the number 2.)"""
+"""The bounds of models, searched in this order. Terms, indexes and roles are all numbers, so the
+first has no leaders: their role is 2."""
 _KINDS = ("initiation", "consecution", "property", "lemma", "decomposition")
 """The kinds of obligations, the one whose counterexamples explain most first."""
 

@@ -1,5 +1,8 @@
 """Replaying an execution of the proof's actions, with every formula evaluated at each of them.
 
+`spec.proof` proves Raft safe for abstract servers, whose steps are a few *actions*. Each has
+hypotheses, and *constants* such as the new term. ``raft-ref prove satisfiable`` gives this module
+the scripted run of `execution`.
 No solver is asked: all functions and constants have values, and quantifiers range over a few. It
 shows that the hypotheses do not contradict each other on the way to a commit, a snapshot and a
 read.
@@ -181,6 +184,8 @@ def _function(
 def broken_invariants(state: Interpretation) -> tuple[str, ...]:
     """The invariants and consequences that do not hold in a state; those of the completeness layer
     are evaluated for every term, index and majority."""
+    # That layer is about one arbitrary entry and the majority that holds it, which these "star"
+    # constants name.
     stars = [
         {"term_star": term, "index_star": index, "majority_star": majority}
         for term, index, majority in product((0, 1, 2), (1, 2), MAJORITIES)

@@ -40,7 +40,10 @@ from model_check.proof.interpreter.values import (
 )
 from raft_ref import MalformedEvent
 
+# The outcome for arguments that reach a construct which the interpreter does not support.
 _REFUSED = object()
+# After a disagreement, sets are tried in this many orders, with all numbers below `_SMALL` among
+# their possible members.
 _ORDERS = 12
 _SMALL = 24
 
@@ -88,6 +91,7 @@ class InterpretedCall:
             self._outcome(valuation_of(self.inputs, arguments, numbers, order))
             for order in range(_ORDERS)
         ]
+        # If the outcome depends on the order, Python's may be one that was not tried.
         return real in outcomes or any(each != outcomes[0] for each in outcomes)
 
     def _outcome(self, valuation: Valuation) -> object:
@@ -180,6 +184,7 @@ def _assign_field(
     keys: tuple[int, ...],
     low: int,
 ) -> None:
+    """As `_assign`, for a value that may be a tuple, whose keys start at ``low``, or a map."""
     if not isinstance(field, SymSequence):
         _assign(field, thing, put, *keys)
         return

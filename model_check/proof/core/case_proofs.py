@@ -108,6 +108,8 @@ def prove_case(
         return None
     goals = CaseGoals(step)
     first = GoalQueries(solvers[0], seed, step.config.id)
+    # The first interpretation also claims that entries keep their indexes, which helps solvers.
+    # Correct code need not do so, so a failure is tried again without that claim.
     if not (is_trivial(goals.of_types) or first.hold([goals.of_types])):
         goals = CaseGoals(step := interpret(aligns=False))
     every = goals.all()
@@ -148,6 +150,7 @@ def _cross_check(subject: ProofSubject, step: InterpretedCase, seed: int) -> Cro
 
 
 def _differences(check: CrossCheck, solver: SolverName, *, is_step: bool) -> list[OpenGoal]:
+    """An open goal if real Python has disagreed with the formulas; otherwise nothing."""
     if check.difference is None:
         return []
     example = StepInputs(*check.difference[:3]) if is_step else None
@@ -188,6 +191,8 @@ def _settled(
     ):
         return sooner
 
+    # With changes, the goals compare configurations by a shortcut that suffices for proofs, but
+    # gives wrong models. So a refutation needs the same goal without it.
     def exact(goal: CoreGoal) -> tuple[CaseGoals, CoreGoal]:
         if not case.stage:
             return goals, goal
@@ -211,6 +216,7 @@ def _settled(
 
 
 def _holds_at_last(queries: GoalQueries, goal: CoreGoal) -> bool:
+    """Whether a goal is proved with more effort than it was given at first."""
     return any(queries.hold([goal], each) for each in FURTHER_EFFORTS)
 
 

@@ -129,6 +129,8 @@ def any_config(arbitrary: ArbitraryValues, **given: SymValue) -> AnyConfig:
         return None
 
     for value in (config, *config.fields.values()):
+        # The constructors of the configuration and its fields are run for their checks. What is
+        # left of the path condition is that they all accept.
         entry = machine.condition
         if machine.attempt(partial(machine.cases, value, made)) is None:
             machine.condition = entry
@@ -160,6 +162,7 @@ def interpreted(
     horizon = sum(arbitrary.lengths, before.base + previous + 2)
     if case.event in members_of(Message):
         event = SymObject(Receive, {"message": event})
+    # ``case.stage`` is empty for a whole step, or `HEAD`, or the name of a stage.
     parameters = STAGES[case.stage].parameters if case.stage in STAGES else ()
     # The lengths of a state that the stage is not given are no inputs.
     owner = arbitrary if "earlier" in parameters else ArbitraryValues(case.features)

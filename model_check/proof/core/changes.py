@@ -88,6 +88,7 @@ def step_translation(
         **({} if is_exact else {SAME_ENTRIES: are_same_entries}),
     }
     step = of_step(config, before, event, after, meanings)
+    # On a synchronous disk, the step's write holds the whole new state, and is durable at once.
     stored = _STEP.after
     vote = stored.has_voted, stored.voted_for
     whole = SymbolicWrite(formulas.TRUE, _STEP.before, stored.current_term, *vote, formulas.TRUE)

@@ -73,6 +73,7 @@ def _appends_what_it_names(step: InterpretedCase) -> Sym:
 
     def holds(index: Sym) -> Sym:
         entry = after.entry(index)
+        # A new entry that no Appended names must be one that the leader adds by itself.
         is_own = equal(part(entry, "payload"), None) & is_configuration(entry).implies(may_leave)
         is_unnamed = for_each(
             step.outputs,

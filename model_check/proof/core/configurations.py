@@ -86,6 +86,8 @@ def last_configuration(log: SymValue, until: Sym) -> tuple[Sym, SymValue]:
         entry = each.value
         is_found = each.when & is_configuration(entry)
         if isinstance(each, Stretch) and each.span is not None:
+            # This part has any number of entries, one for each key. ``own`` becomes the index of
+            # the entry at a key, and ``latest`` the greatest key with a configuration.
             (low, high) = each.span
             key = each.key
             last = own + high - low - 1
@@ -196,6 +198,7 @@ def _number_of(named: SymValue) -> Sym | None:
     """The number of a configuration that is, in any case, that of an entry among the inputs."""
     server = variable(SERVERS)
 
+    # ``member`` must read this group of an input entry, or choose between such readings.
     def of(member: Sym, group: str) -> Sym | None:
         if member.op == "ite" and server not in member.args[0].free:
             then, otherwise = (of(each, group) for each in member.args[1:])

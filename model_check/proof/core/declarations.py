@@ -24,6 +24,7 @@ from raft_ref import config, disk, events, messages, schema, types, wellformed
 from raft_ref.schema import Shape, fields_of, members_of
 from spec.proof.vocabulary import KINDS
 
+# Each output that the proof knows, with the names of its fields.
 _OUTPUTS: dict[type, str] = {
     events.Send: "message",
     events.Apply: "index entry",

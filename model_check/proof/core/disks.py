@@ -76,6 +76,7 @@ class _DiskView:
     def for_messages(self, holds: Callable[[Sym, SymValue], Sym]) -> Iterator[Sym]:
         """Formulas which together say that ``holds`` for the number of each write and each of its
         messages. Messages are large, so solvers get a part of them at a time."""
+        # Each element is a pair of a write's number and the write.
         for writes in numbered(self._writes, ZERO).parts:
             own = writes.opened() if isinstance(writes, Stretch) else writes
             number, write = (each.value for each in items(own.value).parts)
@@ -214,7 +215,10 @@ def _collected(
     checked: Callable[[SymValue], Iterator[tuple[str, Sym]]],
 ) -> SideGoals:
     """The goals for the result of ``run``; and that it has no mishap, even while they are
-    stated."""
+    stated.
+
+    ``checked`` yields the name and the formula of each goal for that result.
+    """
     machine = call.machine
     promises = list[tuple[str, Sym]]()
     machine.statements = []

@@ -55,6 +55,7 @@ def _switched_on(shape: Shape) -> Any:
 def without_effect(subject: ProofSubject, features: frozenset[str]) -> str | None:
     """Why one of these features cannot be listed as proved; None if each has an effect."""
     view, is_accepted, _ = any_config(ArbitraryValues(features))
+    # The empty name stands for Figure 2, without any feature.
     for name in ("", *(each for each in FEATURES if each in features)):
         needed = [each for each in FEATURES[name].needs if each in features] if name else []
         try:

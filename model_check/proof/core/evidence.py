@@ -1,5 +1,8 @@
 """The evidence of a server, updated by the actions of `spec.proof` that its step consists of.
 
+*Evidence* is the ghost variables by which the rules refer to a server's past, such as the votes
+that have arrived. `spec.proof` splits a step into small *actions*, each with formulas for the new
+evidence. `goals` needs their result for a symbolic step of the real core.
 Nothing here says how evidence changes. This module only says when each action is taken: as
 `spec.proof.decomposition` does, or whenever the action's side conditions hold.
 """
@@ -194,8 +197,11 @@ class StepEvidence:
             name = action.own.name
             substep = action.substep
             server = substep.step.before if substep else server
+            # The actions come in the order of a step. This is the first that changes the server's
+            # state.
             if name == "enter-term":
                 self.at_start = evidence = at_start(evidence)
+            # The rules see reads before they are answered, and what earlier steps have applied.
             if name == "answer-read":
                 self.for_guards = {**evidence, "ever_applied": before["ever_applied"]}
             if action.changed(evidence):
@@ -211,6 +217,8 @@ class StepEvidence:
         old: OwnEvidence,
         part: SequencePart | None,
     ) -> OwnEvidence:
+        # ``part`` is None for an action that no output causes. A `Stretch` is any number of
+        # outputs, and any other part is at most one.
         if part is None:
             return self._taken(action, server, old, TRUE, None)
         if isinstance(part, Stretch):
@@ -230,6 +238,8 @@ class StepEvidence:
             domains = ("end", domain_of(part.key), *_DOMAINS[name])
             is_bool = getattr(PRE, name).sort == "Bool"
             functions[name] = SymFunction(f"{name} in {action.own.name}", is_bool, domains, True)
+        # The first argument of such a function is 0 for its value before the output at a key, and 1
+        # for its value after all outputs.
         current: OwnEvidence = {
             **old,
             **{name: partial(each, 0, part.key) for name, each in functions.items()},
@@ -268,6 +278,9 @@ class StepEvidence:
         when: Sym,
         output: SymObject | None,
     ) -> OwnEvidence:
+        """The evidence after an action, which changes it only where ``when`` and its own conditions
+        hold.
+        """
         step = self._step.extended(of_output(output))
         substep = action.substep
         when &= (
@@ -317,6 +330,7 @@ class StepEvidence:
     def _with_definitions(
         self, action: _Action, own: StepTranslation, when: Sym
     ) -> StepTranslation:
+        """Add an unknown for each value that the action chooses, and record its definition."""
         for definition in action.definitions:
             parts = list(subexpressions(definition))
             known = {*own.meanings, *(each.head for it in parts for each in it.bound)}

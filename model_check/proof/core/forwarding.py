@@ -11,6 +11,11 @@ that F has sent by then. The goals here say:
 That request was sent after the read at F had begun. So the leader's read began later still, and
 LinearizableReads holds for both. In the proof of the rules, F drops its read, and the leader has
 one more. The second goal is proved for one unknown F and K, and so for all.
+The goals read ghost variables, the *evidence*, which has "last_request" only with follower reads:
+- ``last_request`` is the highest number of a request that the server has sent.
+- ``read_request`` is that number when a read began. ``read_given`` is the lowest index in a reply
+  to a later request, if ``read_has_index``.
+- ``asked_...`` describes the leader's further read, for the request of F.
 """
 
 from __future__ import annotations
@@ -63,6 +68,7 @@ _NUMBER = maximum(SymFunction("the number K", is_ghost=True)(), ZERO + 1)
 
 
 def _is_watched(follower: Sym, number: Sym) -> Sym:
+    """Whether a request is from F, with a number from K on."""
     return follower.equals(_FOLLOWER) & (number >= _NUMBER)
 
 
@@ -232,6 +238,7 @@ def _began_at_leader(server: ServerView, evidence: OwnEvidence) -> Sym:
 def _have_arrived(
     config: ConfigView, _: ServerView, evidence: OwnEvidence, leader: SymObject
 ) -> Sym:
+    """Whether the leader's further read is pending for each watched request that waits."""
     last = term(leader, "reads", "round")
     confirmed = term(leader, "reads", "confirmed")
     is_pending = evidence["asked_is_pending"]()
@@ -250,6 +257,7 @@ def _have_arrived(
 def _were_confirmed(
     config: ConfigView, server: ServerView, evidence: OwnEvidence, leader: SymObject
 ) -> Sym:
+    """Whether the leader's further read could be answered, if it has served a watched request."""
     may_answer = evidence["asked_is_confirmed"]() & (evidence["inherited_index"]() <= server.commit)
     served = table(leader, "reads", "served")
 

@@ -31,6 +31,7 @@ def other_than_loaded(own: Sequence[tuple[str, Mapping[str, Any]]]) -> str | Non
     ours = [_globals(namespace) for _, namespace in own]
     for seed in _HASH_SEEDS if own else ():
         request = json.dumps([sys.path, [place for place, _ in own]])
+        # One of the programs also runs without asserts and docstrings.
         command = [sys.executable, "-P", *["-OO"] * (seed == 1), __file__, "--own", request]
         environment = {**os.environ, "PYTHONHASHSEED": str(seed)}
         ended = subprocess.run(  # noqa: S603

@@ -47,6 +47,8 @@ def applies_in_order(step: InterpretedCase) -> Sym:
     """Whether the outputs advance the state machine from the old to the new ``last_applied``, entry
     by entry or by the log's snapshot, and answer a read only from what is applied by then."""
     before, after = step.before, step.after
+    # A restart may keep the state machine, or begin again at the snapshot. ``last`` follows the
+    # last applied index through the outputs. A `Stretch` is any number of them.
     starts_anew = term_of(step.event.kind is events.Restart) & (
         step.config.on_apply | ~after.applied.equals(before.applied)
     )
@@ -76,6 +78,7 @@ def _is_run_of_applies(outputs: Stretch) -> bool:
 
 
 def _is_passive(output: SymObject, last: Sym) -> Sym:
+    """Whether an output applies nothing, and answers no read beyond the index ``last``."""
     if output.kind is events.ReadReady:
         return term(output, "index") <= last
     return term_of(output.kind not in (events.Apply, events.Restore))

@@ -1,4 +1,9 @@
 """The goals of a case, and what is assumed for them.
+A *case* of ``raft-ref prove core`` is all steps of the Raft core with one role and one kind of
+event, run symbolically. Its *goals* are formulas for a solver: the step obeys each rule, raises
+nothing unexpected, and keeps the *local invariant* of one server (`invariant`). Rules also read the
+*evidence*, which are ghost variables such as the votes that have arrived. With membership changes,
+a step is cut into a head and the *stages* that follow it (`stages`).
 
 Three things are assumed of a step, besides the local invariant:
 
@@ -188,6 +193,8 @@ class CaseGoals:
         self.evidence = any_evidence(step.case.features)
         invariant = self._invariant(step.before, self.evidence, is_after=False)
         self.is_state = conjunction((step.is_input, *invariant.values()))
+        # The evidence has the fields of a feature only if the case has that feature: "last_request"
+        # for follower reads, "expired_round" for leases, "read_is_pending" for any reads.
         self.is_state &= (
             forwarding.is_normal(step.before) if "last_request" in self.evidence else TRUE
         )
@@ -218,6 +225,7 @@ class CaseGoals:
         return parts
 
     def _of_event(self) -> Sym:
+        """The three assumptions of this module's docstring, for the event of the case."""
         step = self.step
         message = self.step.message
         if step.event.kind is events.ReadRequest and "read_is_pending" in self.evidence:
@@ -307,6 +315,7 @@ class CaseGoals:
                     CoreGoal("contract", name, assumed, it) for name, it in leases.lease_goals(view)
                 )
             for name, formula in _guards(translation, updated.for_guards, outputs):
+                # If the log is unchanged, an earlier step has proved this of the same log.
                 if name != _OF_LOG_AFTER or formula is not self._of_log_before:
                     yield CoreGoal("rule", name, assumed, formula)
             if "last_request" in evidence:
@@ -362,6 +371,7 @@ def _message(send: SymObject) -> SymObject:
 
 
 def _as_elected(before: ServerView, after: ServerView) -> SymValue:
+    """The state of a new leader before it appends or commits anything."""
     persistent = with_fields(part(after.value, "persistent"), log=before.log)
     return with_fields(
         after.value, persistent=persistent, commit_index=before.commit, last_applied=before.applied
@@ -371,6 +381,9 @@ def _as_elected(before: ServerView, after: ServerView) -> SymValue:
 def _guards(
     step: StepTranslation, evidence: OwnEvidence, outputs: SymSequence
 ) -> Iterator[tuple[str, Sym]]:
+    """Yield the name and the formula of each rule that the proof of the rules assumes of a step. A
+    rule about an output must hold for each of the ``outputs``.
+    """
     own = step.extended(as_meanings(evidence, step.config.id))
 
     @cache

@@ -1,4 +1,7 @@
 """Events that lead a new server to a given state, and from there to a broken rule.
+When ``raft-ref prove core`` cannot prove a goal, the solver offers a state in which it fails.
+`refutation` calls this module to repeat that with the real code, on one server whose peers are
+played by `_Peers`.
 
 A state with the local invariant need not be reachable. So a failed goal only counts as a violation
 once a server has really got there: its peers send it a log, votes and acknowledgements, as peers
@@ -63,6 +66,7 @@ def may_arrive(run: MonitoredServerRun, event: Event) -> bool:
 
 
 def _last_request(run: MonitoredServerRun) -> int:
+    """The number of the server's last request for a read index; 0 if it has sent none."""
     reads = run.monitor.evidence.reads
     return reads.last_request if reads else 0
 
@@ -112,6 +116,7 @@ def _received(
 
 
 def _probes(run: MonitoredServerRun) -> Iterator[Event]:
+    """Yield events that may expose a corrupt state. Reads get an id that is not yet in use."""
     state = run.state
     log = run.state.log
     term = run.state.current_term
@@ -170,6 +175,7 @@ class _Peers:
                 self._take(events.Restart())
 
     def lead(self) -> None:
+        """Give the server its log of earlier terms, then its term and vote, and then its role."""
         wanted = self._wanted
         log = self._wanted.log
         role = self._wanted.role
@@ -205,12 +211,14 @@ class _Peers:
     def _enter_and_vote(self) -> None:
         vote = self._wanted.voted_for
         log = self.run.state.log
+        # A server that has voted for itself must enter the term by a timeout, from the one before.
         term = self._term - (vote == self.run.config.id)
         if vote in self._peers:
             self._lose_contact()
             position = {"last_log_index": log.last_index, "last_log_term": log.last_term}
             self._send(messages.RequestVote, vote or 0, term, **position)
         elif term > self.run.state.current_term:
+            # A refused vote tells it the term, and has no other effect.
             self._send(messages.RequestVoteReply, self._peers[0], term, vote_granted=False)
         if term < self._term:
             self._take(events.ElectionTimeout())
@@ -221,6 +229,7 @@ class _Peers:
             self._take(events.ContactLost())
 
     def _grant(self, kind: type, voters: Any, role: type) -> None:
+        """Send it the votes or pre-votes of ``voters``, for as long as it has this role."""
         for voter in sorted(set(voters).intersection(self._peers)):
             if isinstance(self.run.state.role, role):
                 term = self.run.state.current_term + (role is PreCandidate)
@@ -237,6 +246,7 @@ class _Peers:
             self._lose_contact()
 
     def _forward(self) -> None:
+        """Give a follower its waiting reads, and the read indexes that it has got for them."""
         own = self._wanted.forwarding
         leader = getattr(self.run.state.role, "leader", None)
         for read in own.waiting[:MOST_REPETITIONS] if own and leader is not None else ():
@@ -262,6 +272,7 @@ class _Peers:
         self._send(messages.AppendEntriesReply, peer, self._term, **answer)
 
     def _acknowledge(self, leader: Leader) -> None:
+        """Bring a new leader to the wanted match indexes, next indexes, reads and transfer."""
         for peer in self._peers:
             if match := min(leader.match_index[peer], self.run.state.log.last_index):
                 self._reply(peer, index=match)
@@ -280,6 +291,9 @@ class _Peers:
             self._take(events.TransferRequest(leader.transferee))
 
     def _read(self, leader: Leader) -> None:
+        """Start the wanted rounds of heartbeats, by one read each, and answer them. Reads that the
+        wanted state does not name get large ids, to differ from the others.
+        """
         reads = leader.reads
         ids = {each.round: each.id for each in reads.waiting}
         for number in _within_reach(reads.round):

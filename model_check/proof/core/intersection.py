@@ -43,6 +43,7 @@ def needing_majorities(
         quorums = read_quorums(subject)
     except OutsideSubset:
         return "majorities"
+    # By kind of quorum: the formula that some set is such a quorum, but no majority.
     less = {
         kind: it(ANY_SERVER, _ONE) & ~ANY_SERVER.is_majority(_ONE) for kind, it in quorums.items()
     }
@@ -50,6 +51,7 @@ def needing_majorities(
         return "majorities"
     if not all(queries.hold([_meet(quorums["elect"], it, kind)]) for kind, it in quorums.items()):
         return "may be disjoint"
+    # These features count majorities, which a smaller electing quorum need not meet.
     counted = ("pre_vote", *READS, "follower_reads") if "elect" in smaller else ()
     return frozenset((*CHANGE_FEATURES, *counted))
 
@@ -98,6 +100,7 @@ def _harm(
     states = dict.fromkeys(configs, NodeState())
     runs = {it: MonitoredServerRun.start(subject, configs[it]) for it in (first, late)}
 
+    # Give a server an event, and deliver all messages that follow to the servers ``reached``.
     def among(reached: frozenset[int], server: int, event: Event) -> None:
         waiting = deque([(server, event)])
         for server, event in (waiting.popleft() for _ in range(MOST_EVENTS) if waiting):

@@ -2,6 +2,9 @@
 evidence. It holds in the initial state, is assumed before each step, and is proved after it.
 
 Most of it stands at the fields in `raft_ref.types`. No part is trusted.
+The *evidence* is ghost variables on the server's past, such as the votes that have arrived. The
+*base* of a log is the last index of its snapshot. A *round* is a numbered heartbeat, whose answers
+confirm reads. Each function returns a formula over a symbolic state, for `goals`.
 """
 
 from __future__ import annotations
@@ -64,6 +67,8 @@ def local_invariant(
 ) -> dict[str, Sym]:
     """Its parts, by name. Within a step, a lease may still rest on the members of ``voters``."""
     own = _LocalInvariant(config, server, evidence)
+    # The evidence has a field only with its feature: "sent_round" with any reads, "expired_round"
+    # with leases, and "last_request" with follower reads.
     parts = dict([*own.of_figure_2(), *(own.of_reads() if "sent_round" in evidence else ())])
     if "expired_round" in evidence:
         parts.update(lease_invariant(config, server, evidence, voters or server))
@@ -225,6 +230,7 @@ class _LocalInvariant:
         yield "a leader's reads have distinct ids", are_distinct
 
     def _has_inherited(self, _: SymObject) -> Sym:
+        """Whether the entries that a leader had when it was elected are all of earlier terms."""
         server = self.server
         last = self.evidence["inherited_index"]()
 
@@ -251,6 +257,8 @@ class _LocalInvariant:
         return was_begun & for_all(SERVERS, was_answered)
 
     def _reads_are_pending(self, leader: SymObject) -> Sym:
+        """Whether each read that waits at a leader agrees with the evidence on that read."""
+
         def holds(read: SymValue) -> Sym:
             def shown(name: str) -> Sym:
                 return self.evidence[f"read_{name}"](term(read, "id"))
@@ -271,6 +279,8 @@ class _LocalInvariant:
 
 
 def _are_distinct(waiting: SymSequence) -> Sym:
+    """Whether no two of these reads have the same id."""
+
     def has(reads: SymSequence, read: SymValue) -> Sym:
         return for_some(reads, lambda each: term(each, "id").equals(term(read, "id")))
 

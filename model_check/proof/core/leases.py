@@ -5,7 +5,9 @@ These speak of ghost variables, the *evidence*, such as the last numbered heartb
 peer has answered. `at_start` and `at_end` update them for a step of the core, `lease_goals` states
 the guards, and `lease_invariant` ties the server's fields to its evidence.
 
-They bind only a server with ``lease_reads``. All other goals hold whenever its timers fire.
+A server is *bound* once it has answered a round, until its timer fires or its term changes. The
+evidence has "expired_round", the last round whose lease has ended, only in a case with leases.
+The guards apply only with ``lease_reads``. All other goals hold whenever timers fire.
 """
 
 from __future__ import annotations

@@ -174,6 +174,7 @@ class _Model:
         if function not in self._keys:
             self._keys[function] = sorted(table)
         keys = self._keys[function]
+        # Any other element of a tuple repeats the nearest earlier one that the solver has chosen.
         return table[keys[max(bisect_right(keys, arguments) - 1, 0)]]
 
     def text(self, number: int) -> str:

@@ -147,6 +147,7 @@ class ModuleNames:
         return sources == ["typing"] and is_own and self.namespace.get("TYPE_CHECKING") is False
 
     def _bind(self, node: ast.Import | ast.ImportFrom) -> Iterator[Meaning]:
+        """Record the names that an import binds, and yield each module and object that it loads."""
         if isinstance(node, ast.Import):
             for each in node.names:
                 yield from (loaded := [*_with_packages(each.name)])
@@ -235,6 +236,7 @@ def _children(node: ast.AST) -> Iterator[ast.AST]:
 
 
 def _with_packages(name: str, package: str | None = None) -> Iterator[Meaning]:
+    """Yield the loaded modules ``a``, ``a.b`` and ``a.b.c`` for the name ``a.b.c``."""
     try:
         parts = resolve_name(name, package).split(".")
         names = [".".join(parts[: size + 1]) for size in range(len(parts))]

@@ -46,6 +46,7 @@ _DISPLAYS = (ast.List, ast.Set, ast.Dict, ast.ListComp, ast.SetComp, ast.DictCom
 _MUTABLE = (list, set, dict)
 _ELSEWHERE = "move it to a module that the step does not import"
 
+# A node that is refused, and the reason in words.
 _Doubt: TypeAlias = tuple[ast.AST, str]
 
 
@@ -83,6 +84,7 @@ def users_modules(own: Sequence[LoadedModule]) -> list[LoadedModule]:
 def _checks(own: Sequence[LoadedModule]) -> Iterator[_ModuleCheck]:
     checks = [_ModuleCheck(ModuleNames(each)) for each in own]
     checks += (_check_of(import_module(each)) for each in _ROOTS)
+    # The list grows while it is walked, until it has all modules that are imported.
     for check in checks:
         yield check
         checks += (it for it in map(_check_of, check.imported) if it not in checks)
@@ -105,8 +107,10 @@ class _ModuleCheck:
         self.module = names.module
         self._parents = names.parents
         parameters = (each.arg for each in self._parents if isinstance(each, ast.arg))
+        # Every name that the module assigns or takes as a parameter, and so may hide a built-in.
         self._bound = {*map(bound_by, self._parents), *parameters}
         self.is_ours = names.name.partition(".")[0] == "raft_ref"
+        # Two modules of the core need reflection, and are exempt from most checks.
         self._is_machinery = names.name in allowed.MACHINERY
         self.imported: list[ModuleType] = []
         """The modules that it names, apart from Python's own."""
@@ -149,6 +153,7 @@ class _ModuleCheck:
         """A script may use any library, but the step must be the same as after an import."""
         for node, local in self._names.evaluated(script):
             name = (node.asname or node.name) if isinstance(node, ast.alias) else bound_by(node)
+            # ``read`` has the globals that the rest of the module uses.
             is_global = self._scope_of(node) is None and name not in local
             is_stored = isinstance(getattr(node, "ctx", None), ast.Store | ast.Del)
             if (is_global and name in read) or (is_stored and not isinstance(node, ast.Name)):
@@ -260,6 +265,7 @@ class _ModuleCheck:
             yield from self._of_collection(node, meaning)
 
     def _is_allowed(self, node: ast.expr, name: str) -> bool:
+        """Whether the object of the standard library with this full name may be used here."""
         if name in allowed.PURE or (self._is_machinery and name in allowed.OF_MACHINERY):
             return True
         if name in allowed.BY_CONSTANT:
@@ -335,6 +341,7 @@ class _ModuleCheck:
             yield node, f"a use of {ast.unparse(node)} that may change it: {advice}"
 
     def _reads(self, node: ast.expr) -> bool:
+        """Whether this use of a list, set or dict can neither change it nor pass it on."""
         match parent := self._parents[node]:
             case ast.Subscript(value, ctx=ast.Load()):
                 return value is node
@@ -348,6 +355,7 @@ class _ModuleCheck:
                 call = self._parents[parent]
                 return isinstance(call, ast.Call) and self._is_one_of(call.func, {field})
             case ast.Dict(keys, values):
+                # A key of None stands for ``**node``.
                 return (None, node) in zip(keys, values, strict=True)
             case _:
                 return isinstance(parent, ast.For | ast.comprehension | ast.Starred)

@@ -167,9 +167,13 @@ class _PathListing:
         self._call = call
         self._assumed = assumed
         self._pivot = pivot
+        # A head and its stages may append two entries. With the default ``large``, the bound on
+        # numbers is just below 2**53.
         added = 2 if question.part == "staged step" else 1
         self._search = search = WitnessSearch(call, assumed, (large << 21) - 1_000, added)
         self._is_of_paths = question.cover == "paths"
+        # A turn is the formula that a branch is reached and its condition holds. A path is a truth
+        # value for each turn, and a flag is the solver's name for a formula.
         turns = [each.when & each.condition for each in call.machine.branches]
         self._turns = [*dict.fromkeys(turns if self._is_of_paths else _outcomes(call.machine))]
         self._flags = [*map(search.flag, self._turns)]
@@ -216,6 +220,7 @@ class _PathListing:
             while self._search.solve(needed):
                 path = self._take(needed, styles)
                 rest = dict.fromkeys(each for each in rest if each not in path)
+                # The next model must differ from this path, or have an outcome not yet seen.
                 self._search.require_any(map(opposite, path) if self._is_of_paths else rest)
 
     def _take(self, needed: list[str], styles: list[list[str]]) -> list[str]:
@@ -239,6 +244,7 @@ class _PathListing:
         return len(taken) if self._is_of_paths else sum(map(any, zip(*taken, strict=True)))
 
     def _is_whole(self) -> bool:
+        """Whether z3 proves that inputs of any size take only the paths or outcomes found."""
         if self._is_of_paths:
             is_listed = disjunction(
                 conjunction(it if way else ~it for it, way in zip(self._turns, ways, strict=True))

@@ -87,6 +87,7 @@ class CoreProof:
     quorums: str | None = None
     """The result on the subject's quorums, if they are no majorities."""
     needing_majorities: frozenset[str] = frozenset()
+    """The features that cannot be proved with the subject's own quorums."""
     refusal: ModuleRefusal | None = None
     """The line of a module that is the `obstacle`."""
 
@@ -177,6 +178,8 @@ def prove_core(
         with deadline.phase("proving the core"):
             with enforced(deadline):
                 needing = obstacle or intersection.needing_majorities(subject, solvers[0], seed)
+            # A set means that the subject has its own quorums, and that these meet. It names the
+            # features which need majorities. A text says why the rules count by majorities.
             if isinstance(needing, frozenset):
                 proof = _with_own_quorums(proof, needing & features, may_narrow=may_narrow)
                 run = _ProofRun(proof, jobs, deadline, seed, on_progress)
@@ -228,6 +231,7 @@ class _ProofRun:
         meet = [SideCase("the quorums", intersection.intersection_goals, features)]
         meet = meet if proof.subject.has_own_quorums else []
         groups: list[Sequence[AnyCase]] = [[*meet, *cases_of(without_changes(features))]]
+        # A group that a mutant is about comes first, so that its bug shows soon.
         needed = proof.subject.needed_features
         for group, is_first in (
             (on_append, has_changes(needed)),
@@ -235,6 +239,7 @@ class _ProofRun:
             (self._of_disk, proof.subject.is_of_disk),
         ):
             groups.insert(0 if is_first else len(groups), group)
+        # The unchanged core has a second step function, without features, which is proved too.
         if proof.subject == ProofSubject():
             plain: list[ProofCase | SideCase] = [*cases_of(frozenset()), *crash_cases(frozenset())]
             groups.append([Figure2Case(each) for each in (*meet, *plain)])
@@ -248,6 +253,7 @@ class _ProofRun:
         proof = self.proof
         subject = self.proof.subject
         if proof.obstacle:
+            # No proof is possible, but random runs may still show a bug in code that can be run.
             if proof.refusal and subject.modules:
                 self._test(is_asynchronous=subject.is_of_disk, runs=FEW_RUNS)
             elif proof.obstacle == subject.unreadable:
@@ -323,6 +329,7 @@ class _ProofRun:
         return is_refused and self.proof.subject == ProofSubject()
 
     def _test(self, *, is_asynchronous: bool, on_apply: bool = False, runs: int = RUNS) -> None:
+        """Search random runs for a broken rule, and record the result in the proof."""
         subject = self.proof.subject
         features = self.proof.features
         with enforced(self._deadline):

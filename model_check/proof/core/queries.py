@@ -60,7 +60,8 @@ class GoalQueries:
     def __init__(
         self, solver: SolverName, seed: int, pivot: Sym, *, persists: bool = False
     ) -> None:
-        """With ``persists``, a single goal gets more instances before it is called open."""
+        """With ``persists``, a single goal gets more instances before it is called open. ``pivot``
+        is the acting server, which the laws on counts treat separately."""
         self.solver = solver
         self._seed = seed
         self._pivot = pivot
@@ -79,6 +80,7 @@ class GoalQueries:
 
     def _follows(self, assumed: Sym, claim: Sym, effort: Effort, *, retries: bool = False) -> bool:
         facts: dict[Sym, None] = {}
+        # At first, try the relevant assumptions alone, which is faster; then all of them.
         relevant = [_relevant(assumed, claim)] * (effort not in FURTHER_EFFORTS)
         for given in dict.fromkeys((*relevant, assumed)):
             facts = Laws([given & ~claim], effort.instances, self._pivot).facts

@@ -57,12 +57,14 @@ class QuorumFormula:
 def read_quorums(subject: ProofSubject) -> dict[str, QuorumFormula]:
     """The quorums that "elect" and "commit". Raises `OutsideSubset` if they have no formula."""
 
+    # A leader's indexes by peer: ``held`` for those in the set, and one less for the others.
     def indexes(held: int) -> SymValue:
         key = variable(SERVERS)
         pair = values.tuple_of([key, ite(_IS_COUNTED(key), term_of(held), term_of(held - 1))])
         pairs = values.SymSequence((values.Stretch(key, ANY_SERVER.is_peer(key), pair),))
         return SymObject(IndexMap, {"pairs": pairs})
 
+    # The state of a server in term 1 after it has received a reply.
     def after(role: SymValue, log: Log, reply: object) -> SymValue:
         persistent = with_fields(lifted(PersistentState(current_term=1, log=log)), voted_for=_OWN)
         state = with_fields(lifted(NodeState()), persistent=persistent, role=role)

@@ -1,5 +1,8 @@
 """Random runs of a small cluster, for a broken rule where no model leads to one.
 
+If ``raft-ref prove core`` cannot prove a goal, it tries to lead a real server to the solver's
+model. This is its fallback. The *subject* is the code under proof. The probabilities and weights
+below only steer the search.
 Some goals are not about one step from a state that peers can lead a server to: those of the disk,
 and of a stage. Some bugs show only after a history that `history` does not make, such as an earlier
 leadership of the same server. And some mutants cannot be interpreted at all. Here all servers run
@@ -49,6 +52,7 @@ def breach_in_cluster(
     """A short run of one server that breaks a rule, from runs with some of these features."""
     disk: RunDisk = "async" if is_asynchronous else "sync"
     needed = subject.needed_features.union((ON_APPLY, *MEMBERSHIP, "noop") if on_apply else ())
+    # Changes that take effect on apply are tried only if they are needed.
     features -= {ON_APPLY} - needed
     kinds: list[type[_RandomChooser]] = [_Outages, _ManyTerms]
     if features & {"lease_reads", "transfer", *MEMBERSHIP}:
@@ -107,6 +111,7 @@ class _Outages(_RandomChooser):
         run = self.run
         chance = self.chance
         ids = run.nodes
+        # Each of these is a server, or 0 for none.
         cut_off = 0
         stalled = 0
         while True:

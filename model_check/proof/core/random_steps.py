@@ -96,6 +96,7 @@ def _local_event(
     options: list[Event] = [
         *[events.ElectionTimeout()] * 2,
         *[events.Compact(state.commit_index - chance.randint(-1, 1))] * 3,
+        # Here and in `_change`, 99 is a server that does not exist.
         events.TransferRequest(chance.choice([*servers, 99])),
         events.ChangeRequest(Members(frozenset(servers))),
         events.ClientRequest("x"),
@@ -181,4 +182,5 @@ def random_steps(
             states[server] = by_role[server][type(taken.state.role)] = taken.state
             sent = [each.message for each in taken.outputs if isinstance(each, Send)]
             yield from _returned(configs[server], by_role[server].values(), sent if changes else ())
+            # Some messages are lost, and so are all but the newest.
             network = [*network, *(each for each in sent if chance.random() < 0.9)][-25:]

@@ -76,6 +76,7 @@ class _TracedStep:
         self.arcs: set[_Arc] = set()
         self._current = self.arcs
         self._left = MOST_LINES
+        # By code object: the name of each stage that the proof cuts off in this step.
         self._names = {
             getattr(getattr(stage.module, name, None), "__code__", None): name
             for name, stage in (STAGES if config.changes_members else {}).items()
@@ -103,6 +104,7 @@ class _TracedStep:
 
         def trace(frame: FrameType, kind: str, result: object) -> Callable[..., Any]:
             nonlocal last
+            # Line 0 stands for entering or leaving the function.
             self._current.add((code, last, last := frame.f_lineno if kind == "line" else 0))
             self._left -= 1
             if self._left < 0:
@@ -193,6 +195,7 @@ def is_users(file: str) -> bool:
 def _parts(
     features: frozenset[str], traced: _TracedStep, config: Config, state: NodeState, event: Event
 ) -> Iterator[tuple[ProofCase, Arguments, set[_Arc]]]:
+    """Yield the case, the inputs and the arcs of a whole step, or of its head and each stage."""
     kind = _kind_of(event)
     if not config.changes_members:
         case = ProofCase(kind, type(state.role), without_changes(features))

@@ -1,5 +1,8 @@
 """From a goal that is not proved to a run in which the real step breaks a rule.
 
+``raft-ref prove core`` reports a bug only with such a run. A solver gives a state and an event for
+which the goal fails (`_candidates`). Then a new server is led to that state, and is given the event
+under the monitor of the rules (`_confirmed`). The *subject* is the code under proof.
 Such a run has at most 104 servers, 100,000 entries, 2,000 rounds or reads, and 270 outstanding
 writes. A bug that needs more gives the verdict ``unknown``.
 """
@@ -151,6 +154,9 @@ def _consequences(step: InterpretedCase) -> Iterator[Sym]:
 def _confirmed(
     subject: ProofSubject, goals: CaseGoals, inputs: StepInputs, depth: int = 2
 ) -> RuleBreach | None:
+    """The broken rule on the way to these inputs, at their event, or within ``depth`` more events;
+    None if there is none.
+    """
     step = goals.step
     if inputs.config.changes_members and not has_orderly_changes(*inputs):
         return None

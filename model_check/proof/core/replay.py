@@ -82,6 +82,8 @@ class RuleBreach:
 
 
 class _TakenStep(NamedTuple):
+    """A step's result, the disk after it (None if synchronous), and the messages that leave."""
+
     transition: Transition
     disk: AsyncDisk | None
     left: tuple[Message, ...]
@@ -184,6 +186,8 @@ class MonitoredServerRun:
         if isinstance(event, WriteCompleted):
             assert own is not None
             own, left = disk.complete(own)
+            # A mutant may act when a write completes, and send messages ``early``, without waiting
+            # for the disk.
             if not (mutant and mutant.after_write):
                 return _TakenStep(Transition(state), own, left)
             taken, early = mutant.after_write(self.config, state, own.durable)
@@ -203,6 +207,7 @@ class MonitoredServerRun:
         return _TakenStep(taken, own, (*left, *early, *messages))
 
     def _written(self, event: ServerEvent, after: PersistentState) -> PersistentState:
+        """The state that a crash would leave on a synchronous disk after this step."""
         before = self.state.persistent
         mutant = self.subject.record
         if not (mutant and mutant.crash_leaves) or isinstance(event, Restart | WriteCompleted):

@@ -60,7 +60,7 @@ FIELD_FEATURES: dict[tuple[type, str], tuple[str, ...]] = {
     (messages.AppendEntriesReply, "hint"): ("conflict_hints",),
     (messages.InstallSnapshot, "members"): ("snapshots",),
 }
-"""By field: the features without which it has its default."""
+"""By field: the features without which it has its default. With none listed, it always has."""
 
 CLASS_FEATURES: dict[type, tuple[str, ...]] = {
     types.PreCandidate: ("pre_vote",),

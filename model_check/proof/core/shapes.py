@@ -67,6 +67,7 @@ class ArbitraryValues:
     def record(self, kind: type, name: str, *keys: Sym, **given: SymValue) -> SymObject:
         """Any instance of a dataclass, with the ``given`` fields, for each value of ``keys``."""
         values = dict(given)
+        # Tuples come last, since the keys of entries start after another field's value.
         for each in sorted(fields_of(kind), key=lambda it: isinstance(it.shape, schema.Array)):
             if each.name in values:
                 continue
@@ -110,6 +111,7 @@ class ArbitraryValues:
                 )
 
     def _array(self, shape: schema.Array, name: str, before: SymValue, *keys: Sym) -> SymSequence:
+        """Any tuple. Its keys start after ``before`` if that is given, and otherwise at 0."""
         key = variable(INDEXES if isinstance(before, Sym) else name)
         low = before + 1 if isinstance(before, Sym) else ZERO
         size = _unknown(f"len({name})", False, *keys)
@@ -149,6 +151,7 @@ class TypeCheck:
         return fits, choice((when, each) for when, _, each in fitting)
 
     def _option(self, value: SymValue, shape: Shape) -> tuple[Sym, SymValue] | None:
+        """As `of`, for one alternative of a value; None if that cannot have the shape."""
         match shape, value:
             case schema.Nullable(), _:
                 return (TRUE, None) if value is None else self._option(value, shape.item)

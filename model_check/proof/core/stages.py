@@ -61,7 +61,9 @@ class StepStage(NamedTuple):
     """``earlier`` is the state before the step, and ``event`` its event, which is no restart. The
     result continues a ``transition``, or follows ``state``."""
     needs_leader: bool = True
+    """Whether only a leader's state may be given to it."""
     keeps_leader: bool = True
+    """Whether a leader is still leader after it."""
     feature: str | None = None
     """The feature without which it is not called."""
 
@@ -109,6 +111,8 @@ def own_outputs(
 ) -> tuple[Sym, SymSequence]:
     """Whether some outputs have each of the ``expected`` ones, whole and in order, exactly where
     its condition holds; and the other outputs, which must all come before or after these."""
+    # A part's rank is its place among the expected ones. The first checks say that no two parts are
+    # present in the wrong order, and that no expected one is present twice.
     ranks = {_identity(each): number for number, (_, each) in enumerate(expected)}
     ranked: list[tuple[int, SequencePart]] = []
     for each in outputs.parts:
@@ -181,6 +185,7 @@ class StageChain:
         return partial(self._call, name, dict(zip(parameters, given, strict=True)))
 
     def _call(self, name: str, given: dict[str, SymValue]) -> SymValue:
+        """Stand in for a stage: check its arguments, and return an opaque result."""
         machine = self._machine
         stage = STAGES[name]
         if machine.keys:
@@ -218,6 +223,8 @@ class StageChain:
         latest = machine.get(self._latest)
         head = machine.get(self._head)
         for (when, each), (also, last) in product(options_of(state), options_of(latest)):
+            # After a stage, only its result may be passed on. Before the first, the state that is
+            # passed on is the result of the head.
             if last is not None:
                 (stage,) = (it.stage for it in self._calls if it.state is last)
                 is_right = term_of(each is last and (stage.keeps_leader or not needs_leader))

@@ -91,6 +91,7 @@ class StepTranslation:
             return are_same(*(self.of(each, bound) for each in expr.arguments))
         if expr.head in OPERATORS:
             return _operation(expr.head, [partial(self.of, each, bound) for each in expr.arguments])
+        # What remains is a bound variable, a literal, or a symbol with a meaning.
         if expr.head in bound:
             return bound[expr.head]
         if is_number(expr) or expr.head in ("true", "false"):
@@ -121,6 +122,8 @@ class StepTranslation:
         (own, *others) = expr.bound
         if others:
             body = Expr("Bool", expr.head, (body,), tuple(others))
+        # "Some quorum whose members all ..." becomes a count, further down. The assertion checks
+        # that the formula uses the quorum in no other way.
         if own.sort == "Quorum":
             assert expr.head == "exists"
             uses = list(subexpressions(body)).count(own) - len(_quorums_in(body))
@@ -195,6 +198,7 @@ _BINARY: dict[str, Callable[[Any, Any], Sym]] = {
 
 
 def _pairs(symbols: Any, values: Any) -> Iterator[tuple[str, Any]]:
+    """Yield the name of each symbol in ``symbols``, with what ``values`` has in its place."""
     if callable(symbols) or isinstance(symbols, Expr):
         expr = symbols if isinstance(symbols, Expr) else symbols(_ARGUMENT)
         if expr.head not in ("true", "false", *OPERATORS) and not is_number(expr):
@@ -245,6 +249,7 @@ def _names_other_members(config: ConfigView, message: SymObject) -> Sym:
 
 
 def _of_server(symbols: SymbolicServer, server: ServerView) -> Meanings:
+    """The meanings of the symbols for a server's state. A pre-candidate counts as a follower."""
     leads = is_a(server.role, types.Leader)
     stands = is_a(server.role, types.Candidate)
     follower, candidate, leader = (
@@ -308,6 +313,7 @@ def of_step(
 
 
 def _first_removed(translation: StepTranslation, before: ServerView) -> Sym:
+    """The first index whose entry the step removes; one past the old log if there is none."""
     index = variable(INDEXES)
     removes = translation.function(ANY_STEP.removes)(index)
     first = earliest(index, removes)

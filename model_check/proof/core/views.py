@@ -188,6 +188,7 @@ class ConfigView:
 
     def has(self, *features: str) -> Sym:
         """Whether one of these features is on."""
+        # A switch is a truth value, or a setting that is None while the feature is off.
         switches = (part(self.value, name) for name in features)
         return disjunction(
             each

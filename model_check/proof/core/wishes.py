@@ -61,6 +61,7 @@ def is_plausible(step: InterpretedCase) -> Sym:
         name = "prev_log" if kind is messages.AppendEntries else "last_included"
         index = term(message, f"{name}_index")
         its_term = term(message, f"{name}_term")
+        # A current leader has all committed entries, and the terms in its log never fall.
         is_committed = (before.base <= index) & (index <= before.commit)
         fits = is_committed.implies(before.term_at(index).equals(its_term))
         fits &= (index < before.base).implies(its_term <= before.base_term)
@@ -97,6 +98,7 @@ def of_a_run(step: InterpretedCase) -> Iterator[Sym]:
     """The wishes for a state that `history` can reach, the most important first."""
     config = step.config
     before = step.before
+    # Each size is a wish of its own, so the solver keeps the smallest that it can.
     for most in (5_000, 1_200, 200):
         yield conjunction(each <= most for each in step.lengths)
     yield config.count(config.is_server) >= 2
@@ -222,6 +224,7 @@ def _is_at_rest(step: InterpretedCase) -> Iterator[Sym]:
     for each in (before.base + number for number in (1, 2, 3)):
         is_own = (before.commit < each) & (each <= last) & before.term_at(each).equals(before.term)
         yield ~(is_own & _is_held(step, each))
+    # Only a transfer of leadership delays leaving a committed joint configuration.
     is_done = config.has("auto_leave") & is_joint(present) & (index <= before.commit)
     yield is_done.implies(optional(part(before.role, "transferee"))[0])
     yield _votes(present, config.id) | ((index > before.commit) & _votes(previous, config.id))
@@ -232,6 +235,7 @@ def _votes(named: SymValue, server: Sym) -> Sym:
 
 
 def _is_held(step: InterpretedCase, index: Sym) -> Sym:
+    """Whether a leader's match indexes show the entry at ``index`` on a quorum."""
     config = step.config
     matches = table(step.before.role, "match_index")
     return has_quorum(
@@ -266,6 +270,7 @@ def _of_leader(step: InterpretedCase, before: ServerView) -> Iterator[Sym]:
     is_quorum = partial(has_quorum, config, before)
     is_held = partial(_is_held, step)
 
+    # nextIndex follows an acknowledgement, or still points into the entries of earlier terms.
     def was_reached(server: Sym) -> Sym:
         last = term(nexts.at(server)) - 1
         is_inherited = (last < before.base) | (before.term_at(last) < before.term)
@@ -276,6 +281,7 @@ def _of_leader(step: InterpretedCase, before: ServerView) -> Iterator[Sym]:
     yield (before.commit < before.last).implies(~is_held(before.commit + 1))
     yield for_all(SERVERS, was_reached)
     yield from (term(reads, "round") <= most for most in (1_200, 200, 3))
+    # A round is a numbered heartbeat that confirms reads. No read or round may be overdue.
     confirmed = term(reads, "confirmed")
     waiting = items(reads, "waiting")
     yield for_each(waiting, lambda it: term(it, "round") >= 1)
@@ -292,6 +298,7 @@ def for_readers(step: InterpretedCase, universe: Sequence[Sym]) -> Iterator[Sym]
     yield conjunction(~config.is_server(each) for each in universe[3:])
     yield conjunction(each.equals(number) for number, each in enumerate(universe, start=1))
     yield config.id.equals(1)
+    # The default, which a printed configuration leaves out.
     yield term(config.value, "max_entries_per_append").equals(64)
     for most in (2, 1, 0):
         yield from (each <= most for each in step.lengths)

@@ -58,6 +58,7 @@ class WitnessSearch:
         self._texts = [it for (own, _), it in self._unknowns.items() if own in texts]
         self._numbers = [it for it in self._unknowns.values() if not it.is_bool]
         self._flags: dict[Sym, str] = {}
+        # The unsat cores so far: sets of flags that contradict each other.
         self._cores: list[frozenset[str]] = []
         are_small = [
             sum(call.lengths, ZERO) <= ELEMENTS_OF_A_WITNESS,

@@ -158,6 +158,7 @@ def limits(key: Sym, formula: Sym) -> Limits:
 
 
 def _equated(key: Sym, atom: Sym) -> Sym | None:
+    """The value of ``key`` that ``atom`` states, if it is an equation that can be solved for it."""
     solved = solved_for(key, atom.args[0]) if atom.op == "eq" else None
     return None if solved is None else solved[1] * -solved[0]
 
@@ -199,6 +200,7 @@ def exists(key: Sym, holds: Sym) -> Sym:
     if (value := only_value(key, holds)) is not None:
         return substitute(holds, {key: value})
     found = limits(key, holds)
+    # With only bounds on the key, one exists if no lower bound exceeds an upper one.
     if not found.others:
         ordered = (low <= high for low in found.lows for high in found.highs)
         return conjunction((*found.unrelated, *ordered))
@@ -247,6 +249,7 @@ def _count(key: Sym, holds: Sym) -> Sym:
     if not found.others and found.lows and found.highs:
         return maximum(found.high - found.low + 1, ZERO)
     for part in found.others:
+        # Count the keys other than ``value`` as all keys, less that one if it qualifies.
         if part.op == "not" and (value := _equated(key, part.args[0])) is not None:
             rest = conjunction(each for each in conjuncts(holds) if each is not part)
             return total(key, rest) - total(key, rest & key.equals(value))

@@ -60,6 +60,7 @@ from model_check.proof.interpreter.values import (
 MOST_GUESSES = 6
 LOST = SymOpaque("a value whose shape changes from one iteration of a loop to the next", True)
 
+# A leaf is a term within a value. Its path is the cell, then the fields and parts that lead to it.
 LeafPath: TypeAlias = tuple[Hashable, ...]
 LeafChange: TypeAlias = Callable[[Sym, LeafPath, tuple[Sym, ...]], Sym]
 
@@ -77,6 +78,8 @@ class CarriedNumber(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class _Guess:
+    """The value of a cell before the iteration for the key, and after the loop."""
+
     current: SymValue
     final: SymValue
     step: Hashable = None
@@ -169,6 +172,9 @@ class CarriedValues:
         return sequence((*first.parts, narrowed(part)), first.kind)
 
     def _carried(self, term: Sym, path: LeafPath, parameters: tuple[Sym, ...]) -> CarriedNumber:
+        """The next guess for one leaf. ``term`` is its value before the loop if the marker is 0,
+        and after an iteration if it is 1.
+        """
         key = self._loop.key
         initial, following = (substitute(term, {self._marker: each}) for each in (ZERO, ONE))
         if self._marker not in term.free:  # it is in an option that the first value does not have
@@ -176,6 +182,7 @@ class CarriedValues:
         elif key in initial.free:
             return CarriedNumber(term, following, initial, parameters)
         elif not term.is_bool and not parameters:
+            # If every run adds the same amount, the value is a sum. Else it needs a recurrence.
             amount = following - (self._earlier[path].current if path in self._earlier else initial)
             first_amount = self._amounts.setdefault(path, amount)
             if first_amount is amount:
@@ -188,6 +195,7 @@ class CarriedValues:
         function = self._machine.function(self._serial, name, domains, term.is_bool)
         loop = self._loop
         function.recurrence = SymRecurrence(key, loop.guard, loop.rank, given, initial, following)
+        # The first argument of the function says whether the loop has ended.
         return CarriedNumber(
             function(0, key, *given), following, function(1, 0, *given), parameters
         )

@@ -137,6 +137,7 @@ def closure(
     defaults = [evaluate(scope, each) for each in declared.defaults]
     pairs = zip(declared.kwonlyargs, declared.kw_defaults, strict=True)
     keyword_defaults = {name.arg: evaluate(scope, each) for name, each in pairs if each}
+    # The function may use the variables of ``scope`` after that has returned.
     scope.is_captured = True
 
     def call(arguments: SymArguments) -> SymValue:
@@ -189,6 +190,7 @@ def _binary(scope: NameScope, node: ast.BinOp) -> SymValue:
 
 
 def _either(scope: NameScope, node: ast.BoolOp, start: int = 0) -> SymValue:
+    """The value of ``a or b`` or ``a and b``, from the operand at ``start`` on."""
     value = evaluate(scope, node.values[start])
     if start == len(node.values) - 1:
         return value
@@ -226,6 +228,7 @@ def _compared(scope: NameScope, operator: type, left: SymValue, right: SymValue)
     machine = scope.machine
     if isinstance(left, SymObject) and isinstance(right, SymObject) and left.kind is right.kind:
         name = _COMPARISONS.get(operator, "")
+        # A comparison that the class defines by hand is interpreted like any other method.
         method = getattr_static(left.kind, name, None)
         if isinstance(method, FunctionType) and not is_generated(left.kind, name):
             return formula(answer_of(machine, left, name, right))
@@ -289,6 +292,7 @@ def _text(scope: NameScope, node: ast.JoinedStr) -> SymValue:
 
 
 def _spread(scope: NameScope, nodes: Sequence[ast.expr]) -> tuple[SequencePart, ...]:
+    """The parts of a sequence such as ``a, *b``."""
     parts: list[SequencePart] = []
     for each in nodes:
         if isinstance(each, ast.Starred):
@@ -315,6 +319,7 @@ def _display(scope: NameScope, node: ast.Tuple | ast.List | ast.Set) -> SymValue
 
 def _dict(scope: NameScope, node: ast.Dict) -> SymValue:
     names = [each.value if isinstance(each, ast.Constant) else None for each in node.keys]
+    # A dict with constant string keys is read-only here. Any other must have integer keys.
     if names and all(isinstance(each, str) for each in names):
         pairs = zip(names, node.values, strict=True)
         return SymKeywords({str(name): evaluate(scope, each) for name, each in pairs})

@@ -73,6 +73,7 @@ def _call_function(
     if (summary := machine.summaries.get(function)) is None:
         machine.called.add(function)  # also if the arguments do not fit
     values = bind(node.args, defaults, named, arguments)
+    # A summary, which is proved separately, may stand in for the body.
     if summary is not None:
         given = [values[each.arg] for each in (*node.args.posonlyargs, *node.args.args)]
         if len(given) == len(values) and (run := summary(given)) is not None:
@@ -100,6 +101,7 @@ def _accepts(
 def _call_library(machine: SymbolicMachine, thing: object, arguments: SymArguments) -> SymValue:
     given = fixed(arguments.positional)
     has_two = len(fixed(arguments.positional[:2]) or ()) == 2
+    # ``max(a, b, *rest)`` has an unknown number of arguments, so it is read as ``max`` of a tuple.
     if given is None and thing in (min, max) and has_two and "default" not in arguments.keywords:
         given = [SymSequence(arguments.positional)]
     if given is None or not _accepts(LIBRARY[thing], given, arguments):

@@ -115,8 +115,10 @@ class Laws:
         self._waiting: list[tuple[Age, int, Sym]] = []
         self._numbers = count()
         self._seen: set[tuple[Sym, int]] = set()
+        # By domain: the terms that occur as arguments, and the laws that wait for such terms.
         self._arguments: dict[str, dict[Sym, Age]] = defaultdict(dict)
         self._universals: dict[str, list[tuple[Universal, Matcher]]] = defaultdict(list)
+        # The iterations at which a loop-carried value needs no further laws.
         self._explained: set[tuple[SymFunction, Sym]] = set()
         self._counts: list[tuple[Sym, Age]] = []
         for each in (pivot, *universe):
@@ -133,6 +135,7 @@ class Laws:
     # --- the laws --------------------------------------------------------------------------------
 
     def _of_exists(self, term: Sym, polarity: int, age: Age) -> None:
+        """If ``term`` is asserted, add that it has a witness; if denied, that no key is one."""
         key, holds = term.args
         if polarity > 0:
             witness = _witness(term)
@@ -143,6 +146,7 @@ class Laws:
             self._for_all(Universal(key, ~holds, term, age, set()), found.lows + found.highs)
 
     def _of_first(self, term: Sym, age: Age) -> None:
+        """Add the law that if any key qualifies, ``term`` does too, and has no higher rank."""
         key, holds, rank = term.args
         if (
             not self._is_thorough
@@ -166,12 +170,14 @@ class Laws:
                 self.facts[(term * sign <= one * sign) & (term * sign <= other * sign)] = None
 
     def _of_boundary(self, term: Sym, age: Age) -> None:
+        """Add that a bisection ends within its range, where its test turns from false to true."""
         key, is_after, low, high = term.args
         self._add((low <= term) & (low <= high).implies(term <= high), age)
         self._add((low < term).implies(~_instance(key, is_after, term - 1)), age)
         self._add((term < high).implies(_instance(key, is_after, term)), age)
 
     def _of_total(self, term: Sym, age: Age) -> None:
+        """Add the laws for a count. A sum of other amounts than 1 gets none."""
         key, holds, amount = term.args
         if amount is not ONE:
             return
@@ -252,6 +258,7 @@ class Laws:
     # --- the choice of instances -----------------------------------------------------------------
 
     def _is_young(self, age: Age) -> bool:
+        """Whether a fact is close enough to the original formula to get the costly laws."""
         return age.generation <= self._effort and age.depth < 2 + min(self._effort, 1)
 
     def _add(self, fact: Sym, age: Age, unless: Sym = FALSE) -> None:
@@ -273,6 +280,8 @@ class Laws:
             if term.op in BINDERS:
                 self._of_binder(term, polarity, age)
                 continue
+            # Skip an application that was seen with the opposite polarity. A number has no
+            # opposite, and 2 is never seen.
             if term.op == "apply" and (term, -polarity if polarity else 2) not in self._seen:
                 self._of_application(term, age)
             if term.op == "ite":
@@ -293,6 +302,7 @@ class Laws:
     def _of_application(self, term: Sym, age: Age) -> None:
         function = term.data
         arguments = list(zip(function.domains, term.args, strict=True))
+        # The first two arguments of a loop-carried value mean nothing once the loop has ended.
         is_end = function.recurrence is not None and term.args[0] is ONE
         for domain, argument in arguments[2:] if is_end else arguments:
             self._note(domain, argument, age)

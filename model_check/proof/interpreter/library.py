@@ -217,6 +217,8 @@ def _sorted(machine: SymbolicMachine, items: SymValue, /, *, reverse: SymValue =
     if len(parts) > 1:
         raise OutsideSubset("sorted of elements from several places")
     if parts and isinstance(part := parts[0], Stretch):
+        # Sorting only gives a stretch of elements a rank, by which they are ordered. Pairs that
+        # begin with their distinct keys, like the items of a dict, are ordered by these.
         pair = fixed(part.value.parts) if isinstance(part.value, SymSequence) else None
         by = part.key if pair and pair[0] is part.key else sequences.as_key(part.value)
         rank = -by if is_reversed.data else None if by is part.key else by

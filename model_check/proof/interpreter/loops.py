@@ -177,6 +177,8 @@ class _Repetition:
         self._marks = _Marks.of(machine)
         self._inside = entry & loop.guard
         machine.keys = (*keys, loop.key)
+        # Run the body until the guess at the carried values no longer changes. It `repeats` if some
+        # execution gets to a next iteration.
         is_open = True
         while is_open:
             self._marks.rewind(machine)
@@ -192,6 +194,8 @@ class _Repetition:
         self.leaves = disjunction(beyond(each.when, self._inside) for each in self._exits)
         if not self.repeats:
             self.leaves = TRUE
+        # The key of the iteration that leaves the loop, and whether there is one. An iteration is
+        # reached unless an earlier one has left.
         self._last = earliest(loop.key, loop.guard & self.leaves, loop.rank)
         self._is_left = substitute(loop.guard & self.leaves, {loop.key: self._last})
         self.is_reached = ~(self._is_left & precedes(loop.key, loop.rank, self._last, loop.key))

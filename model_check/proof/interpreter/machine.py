@@ -142,13 +142,16 @@ class SymbolicMachine:
         """For each operation so far that may fail at a limit of Python: the exception. No formula
         says when, so a ``try`` must not catch it."""
         self.reads: list[StoreCell] = []
+        """Each cell that was read, in order. A cell holds a variable or a mutable collection."""
         self.stack: list[object] = []
+        """The definitions of the functions that are running, to detect recursion."""
         self.called: set[FunctionType] = set()
         """The functions of the program that were interpreted."""
         self.summaries: dict[object, CallSummary] = {}
         """Replacements for the bodies of functions. The caller that adds one must prove it
         correct."""
         self.loops = 0
+        """A counter that names the function symbols of loops, and of the orders of sets."""
         self._functions: dict[Hashable, SymFunction] = {}
 
     # --- cells -----------------------------------------------------------------------------------
@@ -217,7 +220,7 @@ class SymbolicMachine:
             return None
         except PythonRaises as raised:
             error = raised.args[0]
-            if self.handlers or issubclass(error, self._expected):
+            if self.handlers or issubclass(error, self._expected):  # it may still be caught
                 thrown = SymOpaque("an exception", error=error)
                 self.exits.append(
                     PendingExit("raise", self.condition, thrown, self.store, self.line)

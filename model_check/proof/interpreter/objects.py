@@ -154,6 +154,7 @@ def member_of(machine: SymbolicMachine, owner: SymObject, name: str) -> SymValue
         return machine.call(lifted(member.fget), owner)
     if not isinstance(member, FunctionType):
         return _of_class(machine, owner.kind, name)
+    # ``keys``, ``values`` and ``items`` that are inherited from `Mapping`.
     if member in _VIEWS:
         view = SymConstant(_VIEWS[member])
         own = {
@@ -348,6 +349,7 @@ def started(machine: SymbolicMachine, value: SymValue) -> SymValue:
     def start(each: SymValue) -> SymValue:
         if not isinstance(as_tuple(each), SymSequence | SymSet | SymReference | SymIterator):
             return _own_iterator(machine, each)
+        # A set or a dict that may change must still be the same when its elements are read.
         cell = each.cell if isinstance(each, SymReference) else getattr(each, "viewed", None)
         if cell is None or isinstance(first := machine.get(cell), SymSequence):
             return each
@@ -383,6 +385,7 @@ def _size_hint(machine: SymbolicMachine, owner: SymObject) -> SymValue:
 
 def in_any_order(machine: SymbolicMachine, key: Sym, member: Sym, value: SymValue) -> SymSequence:
     """The elements of a set or a dict, in an order of which nothing is known."""
+    # The order is an unknown function of the key, and of the keys of all enclosing loops.
     machine.loops += 1
     given = (key, *machine.keys)
     rank = machine.function(machine.loops, ORDER, [*map(domain_of, given)], is_bool=False)
@@ -399,6 +402,7 @@ def elements_of(machine: SymbolicMachine, value: SymValue) -> SymSequence:
 def _elements(machine: SymbolicMachine, value: SymValue) -> SymSequence:
     match value := as_tuple(value):
         case SymSequence():
+            # A huge range may not fit in memory, so no ``try`` around this may catch that.
             machine.limits += [MemoryError, OverflowError] if value.kind is range else []
             return value if value.kind is tuple else SymSequence(value.parts)
         case SymSet() | SymDict():

@@ -118,9 +118,11 @@ def _arithmetic(operator: type, one: Sym, other: Sym) -> Sym:
         return one + other if operator is ast.Add else one - other
     if operator in (ast.Mult, ast.BitAnd) and other.op != "number":
         one, other = other, one
+    # -1 stands for an operand that is not constant, which the tests below refuse.
     constant = other.data if other.op == "number" else -1
     if operator is ast.Mult and other.op == "number":
         return one * constant
+    # A mask of low bits is a remainder: ``x & 7`` is ``x % 8``.
     if operator is ast.BitAnd and constant >= 0 and constant & (constant + 1) == 0:
         operator = ast.Mod
         constant = constant + 1
@@ -168,6 +170,7 @@ def contains(machine: SymbolicMachine, container: SymValue, element: SymValue) -
             return truth(machine, special(machine, container, "__contains__", element))
         case SymIterator(methods={"__contains__": own}):
             return machine.call(own, element)
+        # A view of a mapping, for which Python may hash the element.
         case SymIterator(is_used=None):
             require_hashable(element)
         case _:
@@ -281,6 +284,7 @@ def _method(
     machine: SymbolicMachine, owner: SymValue, name: str, arguments: SymArguments
 ) -> SymValue:
     given = fixed(arguments.positional)
+    # The allowed numbers of arguments. Every other method takes one.
     counts = {"get": (1, 2), "insert": (2,)}
     counts |= dict.fromkeys(("copy", "keys", "values", "items"), (0,))
     if given is None or arguments.keywords or len(given) not in counts.get(name, (1,)):

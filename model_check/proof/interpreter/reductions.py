@@ -167,6 +167,7 @@ def _best(
             when = substitute(part.guard, key)
             value = substituted(value, key)
         if is_there is not FALSE:
+            # For ``max``, the operands of ``<`` are swapped.
             pair = [rank(value), rank(best)][::sign]
             compare = partial(machine.contents, pair, partial(is_below, or_equal=False))
             both = when & is_there

@@ -105,8 +105,10 @@ def narrowed(part: Stretch) -> Stretch:
     """An equivalent stretch, with the bounds on its key moved from ``when`` to ``span`` if
     possible."""
     found = limits(part.key, part.guard)
+    # The members of a set get no span, and neither does a key that lacks a bound.
     if domain_of(part.key) == SERVERS or not (found.lows and found.highs):
         return part
+    # ``when`` has no lower or upper bounds left to move.
     if part.span is not None and not any(limits(part.key, part.when)[:2]):
         return part
     when = conjunction(found.others + found.unrelated)
@@ -214,6 +216,7 @@ def sliced(items: SymSequence, start: Sym | None, stop: Sym | None) -> SymSequen
     parts: list[SequencePart] = []
     for offset, part in placed(items):
         if isinstance(part, Stretch) and part.span is not None:
+            # ``origin`` is the key at position ``offset``. The new span is clamped to the old one.
             low, high = origin, _ = part.span
             if start is not None:
                 low = minimum(maximum(origin + start - offset, low), high)
@@ -258,6 +261,7 @@ def _part_backwards(part: SequencePart) -> SequencePart:
         raise OutsideSubset("the reverse of a sequence that is sorted by value, or made from a set")
     if part.span is None:
         return replace(part, rank=-part.key)
+    # Negate the keys, so that they still ascend and the stretch stays dense.
     mirrored = {part.key: -part.key}
     (low, high) = part.span
     when = substitute(part.when, mirrored)
@@ -304,6 +308,7 @@ def neighbours(items: SymSequence) -> SymSequence:
 
 
 def _neighbours_within(part: Stretch) -> Stretch:
+    """Each element of a stretch but the first, paired with the one before it."""
     if part.rank is not None:
         raise OutsideSubset(_UNPLACED)
     other = part.opened()

@@ -147,6 +147,7 @@ def _define(scope: NameScope, node: ast.FunctionDef) -> None:
     if node.decorator_list:
         raise OutsideSubset("a decorator within a function")
     function = closure(scope, node, partial(run_body, node))
+    # Without that import, Python evaluates the annotations when it defines the function.
     if not scope.function.__code__.co_flags & __future__.annotations.compiler_flag:
         declared = (it.annotation for it in ast.walk(node.args) if isinstance(it, ast.arg))
         for each in filter(None, (*declared, node.returns)):
@@ -219,6 +220,7 @@ def _while(scope: NameScope, node: ast.While) -> None:
         return machine.branch(condition(scope, node.test), then, lambda: machine.leave("break"))
 
     values = (machine.store[cell] for cell in scope.cells.values())
+    # The local numbers: keys at which a mapping's value may show that the loop ends.
     points = [each for each in values if isinstance(each, Sym) and not each.is_bool]
     machine.catching("break", lambda: run_while(machine, body, points))
 
@@ -233,6 +235,7 @@ def _try(scope: NameScope, node: ast.Try) -> None:
     machine.handlers += 1
     end = machine.attempt(partial(_block, scope, node.body))
     machine.handlers -= 1
+    # The body may fail at a limit of Python, such as its memory, and no formula says when.
     if limits := set(machine.limits[first:]):
         _refuse_handlers(scope, node, entry, limits)
     raised = machine.taken(mark, lambda each: each.kind == "raise")
@@ -240,6 +243,7 @@ def _try(scope: NameScope, node: ast.Try) -> None:
     if end is not None:
         starts.append((end.when, end.store, partial(_block, scope, node.orelse)))
     arrivals = []
+    # Each handler, and the ``else``, resumes with the path condition and variables at its start.
     for machine.condition, machine.store, run in starts:
         when = beyond(machine.condition, entry)
         if (arrival := machine.attempt(run)) is not None:

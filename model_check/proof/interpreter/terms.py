@@ -64,8 +64,11 @@ class Sym:
     __slots__ = ("args", "data", "free", "height", "is_bool", "op", "order")
 
     op: str
+    """The operator, such as "number", "apply", "sum" or "and". "le" and "eq" compare with 0."""
     args: tuple[Sym, ...]
     data: Any
+    """The value of a constant, the `SymFunction` of an application, the domain and name of a
+    variable, the divisor of a division, or the constant and then the factors of a sum."""
     is_bool: bool
     free: frozenset[Sym]
     """Its free variables."""
@@ -246,6 +249,7 @@ def _combined(one: Sym, other: Sym, factor: int) -> Sym:
 
 
 def _is_negated(term: Sym) -> bool:
+    """Whether the first factor of a sum is negative. Atoms are stored with it positive."""
     return term.op == "sum" and term.data[1] < 0
 
 
@@ -306,6 +310,8 @@ def conjunction(parts: Iterable[Sym]) -> Sym:
         if part is FALSE:
             return FALSE
         known.update(conjuncts(part))
+    # Look at each part ``not (a and b)``. It is dropped if ``not a`` is known, and becomes ``not
+    # b`` if ``a`` is known.
     for part in sorted((each for each in known if each.op == "not"), key=_ORDER):
         denied = conjuncts(part.args[0])
         if any(each.op == "not" and each.args[0] in known for each in denied) or (

@@ -117,6 +117,7 @@ class Unrolling:
 
     def _unrolled(self, term: Sym, bindings: Bindings) -> Sym:
         if term.op in BINDERS:
+            # One of `_exists`, `_total`, `_first` and `_boundary`.
             method: Callable[..., Sym] = getattr(self, f"_{term.op}")
             return method(bindings, *term.args)
         if term.op == "ite" and (holds := self.of(term.args[0], bindings)).op == "truth":
@@ -139,6 +140,9 @@ class Unrolling:
         return FALSE if term.is_bool else ZERO
 
     def _input(self, function: SymFunction, args: Sequence[Sym], chosen: tuple[int, ...]) -> Sym:
+        """An input function at symbolic ``args``, as a choice among its unknowns. ``chosen`` has
+        the servers or positions that are already fixed for the first arguments.
+        """
         if len(chosen) == len(args):
             if (function, chosen) not in self._unknowns:
                 own = SymFunction(f"{function.name} {chosen}", function.is_bool)
@@ -212,6 +216,8 @@ class Unrolling:
         loop = function.recurrence
         assert loop is not None
         bindings = dict(zip(loop.parameters, given, strict=True))
+        # -1 if keys descend, else 1. ``earlier`` lists the latest iteration first, since the value
+        # is the result of the last one that has run.
         sign = 1 - 2 * (loop.rank is -loop.key)
         earlier = [
             (is_earlier, each)

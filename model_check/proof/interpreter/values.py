@@ -256,6 +256,7 @@ TEXT_LENGTH = SymFunction("length of a text", domains=("text",))
 
 def number_of(text: str) -> int:
     """The number that identifies a text."""
+    # The leading byte keeps texts apart that differ only in leading zero bytes.
     return int.from_bytes(b"\x01" + text.encode("utf-8", "surrogatepass"), "big")
 
 
@@ -357,6 +358,7 @@ def substituted(value: SymValue, values: Mapping[Sym, Sym]) -> SymValue:
 def _substituted_part(part: SequencePart, values: Mapping[Sym, Sym]) -> SequencePart:
     if isinstance(part, Single):
         return Single(substitute(part.when, values), substituted(part.value, values))
+    # Rename the bound key, so that it is neither replaced nor captures a variable.
     if part.key in values or any(part.key in each.free for each in values.values()):
         part = part.opened()
     span = part.span and (substitute(part.span[0], values), substitute(part.span[1], values))

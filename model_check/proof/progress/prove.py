@@ -113,6 +113,7 @@ def prove_progress(
             if proof.stuck is None:
                 safety = prove_safety(proof.features)
                 proof = replace(proof, safety=safety, obstacle=safety.obstacle)
+        # `runs` cannot model an asynchronous disk, or a mutant with its own driver or state.
         has_usual_driver = not (subject.is_of_disk or subject.unreadable)
         if proof.verdict == "unknown" and has_usual_driver:
             scales = chain(_small_scales(proof), _further_scales(proof))
@@ -129,6 +130,7 @@ def _with_lemmas(proof: ProgressProof, deadline: Deadline, seed: int) -> Progres
     if obstacle := refusal.reason if refusal else subject.obstacle(proof.features):
         return replace(proof, obstacle=obstacle)
     subjects = {subject: proof.features}
+    # The unchanged core has a second step function, without features, which is proved too.
     if subject == ProofSubject():
         subjects[FIGURE_2] = frozenset()
     goals = 0
@@ -180,6 +182,7 @@ def _holds(goal: CoreGoal, queries: GoalQueries) -> bool:
 
 
 def _example(step: InterpretedCase, goal: CoreGoal) -> StepInputs | None:
+    """A step for which a goal fails, among 5 servers or else 12; None if z3 finds none."""
     for size in () if missing(("z3",)) else (5, 12):
         universe = universe_of(size)
         wishes = [is_plausible(step), *of_a_run(step), *for_readers(step, universe)]

@@ -130,6 +130,7 @@ def _disturb(cluster: _Cluster, scale: RunScale) -> None:
     """Lead the cluster to some reachable state, through partitions, losses and restarts."""
     random = cluster.random
     servers = [*cluster.states]
+    # Copies of some messages, which arrive only after the faults have ended.
     late = deque[Message](maxlen=8)
 
     def exchange(side: Sequence[NodeId], ticks: int) -> None:
@@ -138,10 +139,13 @@ def _disturb(cluster: _Cluster, scale: RunScale) -> None:
             cluster.deliver(side)
         cluster.in_flight.clear()
 
+    # First, one server raises its term to about that of the scale, mostly unheard.
     eager = random.choice(servers)
     for _ in range(scale.terms and scale.terms + random.randint(-5, 5)):
         cluster.take(eager, ElectionTimeout())
         exchange(servers if random.random() < 0.01 else (), 1)
+    # In each episode, a server stands within some majority. Its election and its replication may be
+    # cut short after a few ticks.
     for episode in range(random.randint(0, 6)):
         side = random.sample(servers, random.randint(len(servers) // 2 + 1, len(servers)))
         cluster.take(side[0], ElectionTimeout())
@@ -258,6 +262,7 @@ def _outcome(step: StepFunction, scale: RunScale, random: Random) -> StuckRun | 
                 for _ in range(2 * TIMEOUTS.stop):
                     period.tick()
             return StuckRun(*end, steps, cluster.history[steps:], is_cycle)
+        # The stored state is renewed at each power of two.
         if period.ticks.bit_count() == 1:
             stored = period.state
             steps = len(cluster.history)
