@@ -172,6 +172,7 @@ def _log_as_observed(log: Chain, seen: ObservedFields, term: Term, chains: Chain
         end = seen.log.start - 1
         entries = seen.log.entries
     kept = log.until(end)
+    # The line's log goes beyond the known entries, so a new beginning stands for the gap.
     if kept.last_index != end:
         last_term = entries[0].term if entries else given_or(seen.last_log_term, term)
         kept = chains.beginning(end, last_term)

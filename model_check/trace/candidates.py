@@ -155,6 +155,8 @@ def _votes(
     yield context.server
     if isinstance(context.event, UnknownMessage):  # it may be a request of either kind
         yield context.event.source
+    # The profile may allow a server to clear its vote, to keep it in a new term, or to record the
+    # leader as its vote.
     if any(profile.deviating_from(vote_once)):
         yield None
     if any(profile.deviating_from(vote_requested)):
@@ -202,6 +204,7 @@ def _logs(context: StepContext, before: Belief, term: Term, role: RoleName) -> I
     """The possible logs that agree with the observation."""
     seen = context.step.observed
     chains = context.chains
+    # A base below `unshown` lies among the entries from before the trace, which logs do not hold.
     base = (
         seen.base if isinstance(seen.base, LogBase) and seen.base.index >= before.unshown else None
     )
@@ -210,6 +213,7 @@ def _logs(context: StepContext, before: Belief, term: Term, role: RoleName) -> I
         # Entries that are added and compacted in one step never show.
         hides = base and seen.log.start == base.index + 1 and not holds_entry(before.log, base)
         sources = sources if hides else (before.log, *_installed(context, before.log))
+    # None stands for a source to which the observed change cannot apply.
     logs = [changed_log(each, seen.log, chains) for each in sources]
     if base is not None:
         held = (each for each in logs if each and holds_entry(each, base))
@@ -217,6 +221,7 @@ def _logs(context: StepContext, before: Belief, term: Term, role: RoleName) -> I
         logs = logs or [rebased_log(before.log, base, seen.log, chains)]
     elif isinstance(context.event, Restart) and isinstance(seen.base, LogBase):
         logs = logs if any(logs) else [_shorter_than_unshown(context, before, seen.base)]
+    # Keep the logs whose end agrees with the line's last index and term, where it shows them.
     for log in dict.fromkeys(filter(None, logs)):
         ends = ((seen.last_log_index, log.last_index), (seen.last_log_term, log.last_term))
         agrees = all(isinstance(shown, UnsetType) or shown == value for shown, value in ends)

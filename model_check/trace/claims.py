@@ -158,6 +158,8 @@ class Claims:
         events = events_of(features)
         for rule in rules_of(features):
             needed = [event for event in events if event in rule.observes]
+            # If a later message may satisfy the rule, only a full record of sends can show a
+            # breach.
             needed += ["send"] if "later_outputs" in rule.allowed_by else []
             needed += _OF_APPLYING if rule in (snapshot_applied, read_applied) else ()
             names = [event for event in needed if event not in self.complete]

@@ -18,6 +18,9 @@ Facts come from three sources:
 A trace is long, so unlike in `spec.properties`, a step looks only at the entries that it changes or
 commits, from the last backwards. A snapshot says that its last entry, the *base*, is committed. By
 Log Matching, that entry stands for all before it.
+
+A log is a `Chain`, a list linked from its last entry backwards; logs share equal prefixes. A
+*deviation* is an allowed difference from the paper, and some let a server change its vote.
 """
 
 from __future__ import annotations
@@ -166,6 +169,8 @@ class ClusterProperties:
         last = self._last.setdefault(server, LastCertain())
         logs = {belief.log for belief in beliefs}
         log = logs.pop() if len(logs) == 1 else None
+        # The first base of a log may stand for uncommitted entries from before the trace. Only one
+        # that an installed snapshot has set is known to be committed.
         is_installed = all(belief.is_installed for belief in beliefs)
         term = max(belief.current_term for belief in beliefs)
         commit_index = min(max(belief.commit_index, belief.base) for belief in beliefs)
@@ -182,6 +187,7 @@ class ClusterProperties:
         votes = {(belief.current_term, belief.voted_for) for belief in beliefs}
         if is_durable and len(votes) == 1:
             yield from self._vote(term, server, beliefs[0].voted_for)
+        # Leadership is recorded only if it is certain: all beliefs agree on the term and role.
         if has_led or len({(belief.current_term, belief.role) for belief in beliefs}) == 1:
             if beliefs[0].role != "leader" and not has_led:
                 last.led = None
@@ -268,7 +274,7 @@ class ClusterProperties:
             f"{entry_text(first)} was considered committed before",
         )
 
-    # --- routine steps; a violation is found again by `update` ---
+    # --- for the fast path (`routine`); after a False, `update` finds the violation again ---
 
     def matches(self, log: Chain) -> bool:
         """Record the last entry of ``log``. Return False if it may violate Log Matching."""
@@ -282,6 +288,7 @@ class ClusterProperties:
     def commits(self, server: NodeId, before: Index, log: Chain, term: Term) -> bool:
         """Record that ``server`` commits the entries of ``log`` after index ``before``. Return
         False if that may violate a property."""
+        # A later leader may lack these entries, which is left to the full check.
         if self._elected and self._elected[-1].term > term:
             return False
         entries = [(each.last_index, entry) for each, entry in log.back_to(before)]
@@ -393,6 +400,7 @@ class ClusterProperties:
         """Yield a violation if a new leader lacks an entry committed in an earlier term."""
         index = self._last_committed
         first = None
+        # Walk back over the committed entries that the leader lacks, to report the lowest.
         while (each := self._committed.get(index)) and _lacks(elected.log, index, each.entry):
             first = _incomplete(index, each, elected) if each.term < elected.term else first
             index -= 1
@@ -434,6 +442,7 @@ def _difference(one: LogPosition, other: LogPosition) -> str | None:
 
 
 def _lacks(log: Chain, index: Index, entry: Entry | LogBase) -> bool:
+    """Whether ``log`` neither has ``entry`` at ``index``, nor covers the index by a snapshot."""
     chain = log.until(index)
     in_snapshot = chain.last_index >= index and chain.entry is None
     held = chain.entry if isinstance(entry, Entry) else LogBase(index, chain.last_term)

@@ -99,6 +99,7 @@ class Delivery:
         messages = frozenset(possible)
         self._links.add(endpoints_of(sent.message))
         known = self._sent.get(key)
+        # One sending with uncertain entries makes the key's entries unknown for good.
         is_known = len(messages) == 1 and known != frozenset()
         self._sent[key] = messages.union(known or ()) if is_known else frozenset()
 
@@ -124,6 +125,7 @@ class Delivery:
         key = key_of(arrival.message, arrival.digest)
         known = self._sent.get(key)
         is_request = isinstance(arrival.message, AppendEntries)
+        # None: nothing was sent with this key. Empty: something was, with unknown entries.
         if known is not None and (not known or not is_request or arrival.message in known):
             return True
         plain = plain_message(arrival.message) if self.routine else None

@@ -245,6 +245,7 @@ class EstimatedServer:
         """The mismatch if sending ``message`` breaks the durability rule ``rule`` for every belief
         and every possible disk state in ``durable``; otherwise None."""
         found = None
+        # Build a step that only sends the message. The timeout is a cause that changes nothing.
         sent = (Send(message),)
         for disk in map(AsyncDisk, durable):
             for now in self.beliefs:
@@ -291,6 +292,7 @@ def _without_progress(belief: Belief) -> Belief:
     `_rank` compares."""
     evidence = belief.evidence
     if evidence.effective_index:
+        # Members take effect on apply, so only the last configuration up to that index matters.
         configured = belief.log.until(evidence.effective_index).configuration_index
         evidence = replace(evidence, effective_index=configured)
     return replace(belief, commit_index=0, base=0, undecided=None, evidence=evidence)
@@ -303,6 +305,7 @@ def _commits_unshown(step: ObservedStep, after: Belief) -> bool:
     evidence = step.after.evidence
     if not max(step.before.state.commit_index, after.base) < index <= after.unshown:
         return False
+    # The evidence is a quorum of acknowledgements, or for a follower a matching request.
     if after.role == "leader":
         return not step.counted
     return index > min(evidence.confirmed_index, evidence.leader_commit)
@@ -345,6 +348,7 @@ def _rank(belief: Belief, needed: Index) -> tuple[Index, bool, Index]:
     """The sort key by which `EstimatedServer.after` chooses among similar beliefs; higher wins."""
     commit_index = belief.commit_index
     is_too_high = belief.is_commit_guessed and commit_index > needed
+    # A guess beyond what is needed ranks below all others, and the lowest such guess is best.
     return -commit_index if is_too_high else commit_index, belief.undecided is None, belief.base
 
 
@@ -365,6 +369,7 @@ def _keeps_guess(before: Belief, after: Belief) -> bool:
 
 
 def _reason(undecided: tuple[Rule, NotDecidable]) -> str:
+    """Say why a rule could not be checked."""
     rule, verdict = undecided
     if "last_applied" in verdict.unobserved:
         return (
@@ -383,6 +388,7 @@ def allowed_changes(
     server: EstimatedServer, context: StepContext, checker: RuleChecker
 ) -> list[str]:
     """Describe in words how Raft would have allowed the server to change in a step."""
+    # Keep only the cause of the step, so that the candidates are all that it could lead to.
     unseen = replace(
         context.step,
         observed=NOTHING_OBSERVED,

@@ -39,6 +39,7 @@ def judge_with_fallbacks(
     def is_cleared(fault: TraceViolation, found_in: TraceVerdict, other: Profile) -> bool:
         """Whether ``fault`` disappears when the trace is checked under the profile ``other``."""
         old, new = {*found_in.profile.deviations}, {*other.deviations}
+        # Save the check if `other` does not suit the features, or adds nothing that could help.
         if not fits(other, trace.features) or (new >= old and _is_hopeless(fault, new - old)):
             return False
         verdict = judged(other)
@@ -56,6 +57,8 @@ def judge_with_fallbacks(
         first_by_name = {each.name: each for each in reversed(_faults(verdict))}
         for fault in () if deadline.ended else reversed(first_by_name.values()):
             causes = frozenset(each.rule.id for each in fault.suspected)
+            # `promised` has the rules whose deviations have side conditions. `clears` tries other
+            # profiles with `is_cleared`, and changes `choice.profile` if one helps.
             if fault.name in verdict.profile.promised or not _is_hopeless(fault, fallbacks):
                 choice.clears(ViolatingRun(fault.name, partial(is_cleared, fault, verdict), causes))
         if choice.profile == verdict.profile:

@@ -147,17 +147,19 @@ class _TraceFiles:
             try:
                 for number, record in records(each.file, self._form, each.skipped):
                     if number <= last:
-                        rank += 1
+                        rank += 1  # a further record on the same line
                     last = number
                     each.records += 1
                     if not each.records % _RECORDS_PER_UPDATE:
                         self._on_progress(sum(one.file.position for one in self._files), self._size)
                     yield Place(number, name, rank=rank), record
             except NotUtf8 as error:
+                # Skip a binary file only if it is clearly a stray one among several files.
                 is_no_log = isinstance(error, NotText) or each.file.path.suffix in _NO_LOGS
                 if self._is_one or len(log) > 1 or each.records or not is_no_log:
                     raise
                 each.unread = "is not a text file"
+            # `fragment` is a broken record within the file, and `cut` an unfinished last line.
             if each.records and each.skipped.fragment:
                 raise each.file.error(*FRAGMENT, *each.skipped.fragment)
             cut = each.skipped.cut
@@ -174,6 +176,7 @@ class _TraceFiles:
         """The message of a reader's error, with the file and, if it is at hand, the line."""
         message = str(error)
         other = "raft-ref" if trace_format == "etcd" else "etcd"
+        # Text that shows that a line belongs to the other format.
         mark = b'"raft-ref"' if trace_format == "etcd" else b'"nid"'
         place = error.place
         cause = error.problem

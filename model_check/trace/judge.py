@@ -21,6 +21,9 @@ from model_check.trace.whole import Trace
 from spec.monitor.fallbacks import Fallbacks
 from spec.monitor.profiles import PAPER, Profile
 
+_PLAIN_STEPS_PER_CLOCK_READ = 16
+_STEPS_PER_UPDATE = 100
+
 
 def judge_trace(
     trace: Trace,
@@ -46,8 +49,10 @@ def judge_trace(
     try:
         monitor = TraceMonitor(trace, profile, Delivery.of(trace), potential, fallbacks=fallbacks)
         for current in in_order_with_plain(trace):
+            # An ordinary step comes in the compact form `plain`. `step` is then an earlier step of
+            # the server, which supplies the fields that have not changed.
             _, _, _, _, step, plain = current
-            if plain is None or checked % 16 == 0:
+            if plain is None or checked % _PLAIN_STEPS_PER_CLOCK_READ == 0:
                 deadline.check()
             if plain is None:
                 found = monitor.check(step)
@@ -63,7 +68,7 @@ def judge_trace(
                     break
             checked = checked + 1
             last = current
-            if checked % 100 == 0:
+            if checked % _STEPS_PER_UPDATE == 0:
                 on_progress(checked)
     except KeyboardInterrupt as interrupt:
         if current is None:

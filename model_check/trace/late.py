@@ -121,9 +121,11 @@ class Past:
         """Update `doubtful_term` for a step that has led to ``beliefs``."""
         term = step.observed.current_term
         vote = step.observed.voted_for
+        # The doubt ends when a line shows both the term and the vote, or a later term is known.
         if UNSET not in (term, vote) or max(term or 0, promises.term) > self.doubtful_term:
             self.doubtful_term = 0
         if isinstance(step.cause, Restart):
+            # It begins when a restart's line omits a term or a vote that no message has promised.
             latest = max(each.current_term for each in beliefs)
             kept = promises.voted_for if latest == promises.term else None
             may_lose_vote = vote is UNSET and all(each.voted_for != kept for each in beliefs)
@@ -188,6 +190,7 @@ class Past:
                 yield server, Receive(replace(request, entries=()))
             case _:
                 pass
+        # The step may show the delayed effect of an earlier message.
         noted = server.having_noted(context.event)
         yield from ((noted, event) for event in (*self._received, *self._snapshots))
 
@@ -239,6 +242,7 @@ def may_only_be_late(rule: Rule, step: ObservedStep) -> bool:
     if rule is commit_quorum:
         others = step.holders(after.commit_index) - {step.after.id}
         return after.commit_index > last and step.committing_members.is_quorum(others)
+    # Each position in a request is in the log, or lies beyond it and has the request's term.
     return rule is append_truthful and all(
         after.log.term_at(index) == term if index <= last else term == request.term
         for request in step.sent(AppendEntries)

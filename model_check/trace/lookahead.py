@@ -218,7 +218,7 @@ def _before_step(step: TraceStep, upcoming: Upcoming) -> Upcoming:
     ends = upcoming.log_ends
     hints = upcoming.log_hints
     if (seen.log, seen.last_log_index) != (UNSET, UNSET):
-        ends = hints = ()
+        ends = hints = ()  # this step shows where the log ends, so later steps add nothing
     is_crash = isinstance(step.cause, Restart)
     return replace(
         upcoming,

@@ -38,6 +38,7 @@ _BARE = frozenset({"format", "version", "servers"})
 _CLAIMS = ("complete", "synchronous", "chronological")
 _SENDING = ["max_size_per_append", "conflict_hints", "pipelining"]
 _BEFORE_UPGRADE = (_SENDING, [*_SENDING, "single_server_changes"])
+"""The features in the headers that earlier releases of raft-ref's own cluster wrote."""
 _UNOBSERVED = (
     '"unobserved" in the first line is deprecated, and with it APPLY-ORDER is not checked; claim '
     '"complete" and "synchronous" instead'
@@ -52,6 +53,7 @@ def read_upgraded(
     Raises:
         TraceError: if they are not a trace.
     """
+    # Take each log's first record, which should be its header, as (place, record).
     begun = [(first, rest) for rest in logs if (first := next(rest, None)) is not None]
     found = [_header_in(record, variants) for (_, record), _ in begun]
     notes: list[str] = []
@@ -62,6 +64,7 @@ def read_upgraded(
         present = Loose(_with_claims(first[0], headers[number]), b"")
         if present.value == found[number]:
             return chain([first], rest)
+        # Replace the header wherever it occurs, since joined files repeat it.
         lines = (
             (place, present if _header_in(record, variants) == found[number] else record)
             for place, record in chain([first], rest)

@@ -72,6 +72,7 @@ class TraceMilestones:
     def add_plain(self, step: PlainStep, previous: TraceStep) -> None:
         """As `add`, for a step that keeps the term and the role of ``previous``."""
         term = previous.observed.current_term
+        # Expanding the step is slow, so it is done only if the step may add a milestone.
         lowest = self._committed_in
         is_earlier = lowest is None or (isinstance(term, int) and term < lowest)
         may_commit = step.commit_index and is_earlier

@@ -12,6 +12,8 @@ first tries the fast path.
 If no way is legal, there are three outcomes. A *violation* is proven whatever lines are missing. A
 *potential violation* is noted, and the check goes on from the state that the line shows. The step
 is *inconclusive* if the trace shows too little to apply the rules.
+
+The *profile* lists the *deviations*, the differences from the paper, that the check allows.
 """
 
 from __future__ import annotations
@@ -129,6 +131,7 @@ class TraceMonitor:
         found = self._check_step(step)
         if isinstance(found, TraceViolation):
             return found
+        # The remaining checks rest on the lines alone, so they run even after an inconclusive step.
         shown: TraceViolation | InconclusiveStep | None = self.properties.check_base(step)
         if shown is None and self.state_machines is not None and step.server in self.servers:
             broken = self.state_machines[step.server].check(step, self.servers[step.server])
@@ -142,7 +145,7 @@ class TraceMonitor:
         if not isinstance(shown, TraceViolation):
             return found or shown or self.properties.doubt_about(step)
         if self.potential and self.potential[-1].step is step:
-            self.potential.pop()
+            self.potential.pop()  # the proven violation replaces the step's potential one
         return shown
 
     def check_plain(
@@ -158,6 +161,7 @@ class TraceMonitor:
         """Record ``step`` and return True if the fast path accepts it."""
         received = step.received
         sent = self.delivery.routine
+        # The fast path did not see this message sent, so check its arrival in full.
         if received is not None and received.key not in sent[received.block]:
             whole = structs.replace(step, sent=[], applied=[]).after(previous)
             assert isinstance(whole.cause, MessageArrival)
@@ -207,6 +211,7 @@ class TraceMonitor:
         if reason is not None:
             return self._inconclusive(step, event, reason)
         found = self._check_rules(context)
+        # The trace assumes that no removed server's id is used again; stop if one is.
         if found is None and self.trace.has_unique_ids:
             reason = inconclusive.track_removed_ids(self.removed, beliefs, server.estimated.beliefs)
             return InconclusiveStep(step, reason, is_final=True) if reason else None
@@ -244,6 +249,7 @@ class TraceMonitor:
                 isinstance(it.message, PreVote) for it in step.sent
             )
             return ElectionTimeout() if campaigns else HeartbeatTimeout()
+        # A duplicated reply answers an earlier request than the one that now has its id.
         if isinstance(cause.message, ReadIndexReply) and step.place in self.trace.copies:
             return Receive(replace(cause.message, id=self.trace.copies[step.place]))
         message = self.delivery.full_message(cause) or self._as_taken(step, cause.message)
@@ -280,6 +286,7 @@ class TraceMonitor:
         allowed = server.allowed_steps(context)
         if not allowed:
             return self._check_broken(context)
+        # Keep the ways that also agree with the states that lines show within the step.
         passing = [each for each in allowed if passes_through(step, each)]
         if not passing:
             found = TraceViolation(step, WITHIN, describe_intermediate(step))
@@ -287,6 +294,7 @@ class TraceMonitor:
                 return found
             self._note_potential(found, event)
             return None
+        # If every belief already rests on a rule that could not be checked, that is not said again.
         was_undecided = all(each.undecided for each in server.estimated.beliefs)
         server.take(context, passing)
         self._add_sent(step, passing)
@@ -325,6 +333,7 @@ class TraceMonitor:
             found = TraceViolation(
                 step, broken.rule.id, str(broken.mismatch), mismatch=broken.mismatch
             )
+        # The deviations that would allow the step; the caller may enable one and check again.
         suspected = server.refusals.tolerating(step)
         found = replace(found, suspected=suspected, has_all_suspects=server.is_exact)
         is_proven = server.is_exact if broken is None else broken.is_proven

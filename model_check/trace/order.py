@@ -32,6 +32,7 @@ it is the one to check, and the step is its ``previous`` (`PlainStep.after`). A 
 because millions are made and compared."""
 
 _Message: TypeAlias = PlainMessage | MessageKey
+"""A message in the compact form of the fast path, or any other by its key, which is a tuple."""
 
 
 def in_order(trace: Trace) -> Iterator[TraceStep]:
@@ -86,6 +87,7 @@ class _StepMerger:
         ready = [next(steps) for steps in rest.values()]
         heapify(ready)
         sent = _SentMessages()
+        # For each server that is held back: its next step, and the message that it awaits.
         waiting: dict[NodeId, tuple[NextStep, Hashable]] = {}
         while ready or waiting:
             if ready:
@@ -95,7 +97,7 @@ class _StepMerger:
                 if message and message not in sent and self._is_awaited(server, message):
                     waiting[server] = head, _identity(message)
                     continue
-            else:
+            else:  # all servers wait for each other
                 head, _ = waiting.pop(min(waiting, key=waiting.__getitem__))
                 *_, server, step, plain = head
             yield head

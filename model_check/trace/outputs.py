@@ -70,6 +70,7 @@ def outputs_of(step: TraceStep, before: Belief, after: Belief) -> Iterator[Outpu
         if isinstance(applied, SnapshotLoaded):
             yield from _restored(applied, after)
             continue
+        # If the line omits the entry, take the log's. "?" stands for one that the log lacks.
         held = log.entry_at(applied.index) or Entry(log.last_term, "?")
         if applied.index <= covered:
             held = before.state.log.entry_at(applied.index) or COVERED_ENTRY

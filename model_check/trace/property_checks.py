@@ -13,6 +13,9 @@ The hard case is a server with two votes in one term. Some deviations clear or m
 leader's request arrives, and that request may have no line. So the change is accepted if the
 profile and a known leader explain it (`_is_allowed`). It is inconclusive if such a request merely
 may have arrived (`_note_doubt`), and otherwise a violation.
+
+A server's *promises* are the term, vote and entries that its messages have reported. *Fallbacks*
+are deviations that the caller enables, to check again, if a violation names them as *suspected*.
 """
 
 from __future__ import annotations
@@ -138,6 +141,8 @@ class PropertyChecks:
             return False  # the caller enables the suspected deviation instead
         term, voter, first, second = change
         promised = self.servers[step.server].promises
+        # If the first vote is this server's own promise, the order of the votes is known, and the
+        # request must have arrived by now. Otherwise either order and any time are possible.
         if (promised.term, step.server, promised.voted_for) == (term, voter, first):
             heard = [*self._possible_leaders().heard(change, step.place), *self._unread(change)]
             possible = self._explaining(change, heard)
@@ -250,6 +255,8 @@ class PropertyChecks:
     def check_step(self, step: TraceStep, allowed: list[CheckedStep]) -> TraceViolation | None:
         """Check a step that the rules allow in these ways, of a server whose state is certain."""
         ways = [each.observed for each in allowed]
+        # The server may win an election and step down within one step. It has certainly led if it
+        # does so in some way, and is elected in the same term in all others.
         has_led = any(it.leads_within for it in ways) and all(
             it.leads_within or (it.becomes_leader and it.keeps_term) for it in ways
         )
@@ -312,6 +319,7 @@ class PropertyChecks:
         is_synchronous = self.trace.claims_of(message.source).is_synchronous
         if isinstance(message, AppendEntries | InstallSnapshot) and not is_synchronous:
             message = in_time(message)
+        # Check the rule on a made-up step in which a server with an unknown log sends the message.
         sender = MonitorState(message.source, Members.all_voting(self.trace.servers), NodeState())
         sent = observe(sender, HeartbeatTimeout(), sender.state, (Send(message),))
         found = RuleChecker(self.profile).check(message_well_formed, [with_unknown_log(sent)])

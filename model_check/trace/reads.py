@@ -11,6 +11,8 @@ and then sends any message to S2. A read that begins at S2 after the arrival mus
 The order of the lines of different servers counts only if the trace claims to be chronological.
 Only what lines say is used, never an estimated state. So no missing line can cause a false
 positive.
+
+A *routine* step is an ordinary one that the checker's fast path has accepted in its compact form.
 """
 
 from __future__ import annotations
@@ -69,11 +71,12 @@ class TracedReads:
             case Restart():
                 self._pending[step.server].clear()
             case ReadRequest(read):
-                self._begin(step.server, read, _shown(0, step.place))
+                self._begin(step.server, read, _shown(0, step.place))  # only the place counts
             case MessageArrival(message, digest) if not self._delivery.may_be_unlogged(message):
                 heard = max(heard, self._commit_before(message, digest) or heard, key=_index)
             case _:
                 pass
+        # Go through the step's lines in order: a message carries only the commits shown up to it.
         shown = sorted(self._shown_in(step), key=itemgetter(1, 2, 3))
         sends = {_shown(0, sent.place)[1:]: sent for sent in step.sent}
         for each in shown:
@@ -94,6 +97,7 @@ class TracedReads:
         heard = self._heard[server]
         index = step.commit_index
         if received is not None:
+            # `block[0]` is the message's term, and `heard[0]` the index of a commit.
             if not self._delivery.may_lack_lines(received.source, received.block[0]):
                 before = self._sent_plain[received.block].get(received.key, heard)
                 heard = before if before[0] > heard[0] else heard

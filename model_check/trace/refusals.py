@@ -46,6 +46,7 @@ MAX_REFUSALS = 1024
 """The maximum number of rejected candidate steps that are kept for one server."""
 
 _POSSIBLE = with_conditional(FALLBACKS)
+"""The built-in deviations that a check may enable by itself."""
 _WEAKENED = frozenset(each.rule.id for each in _POSSIBLE)
 _OF_VOTES = frozenset(each for each in FALLBACKS if each.rule in (vote_once, vote_requested))
 
@@ -62,6 +63,7 @@ class Refusals:
 
     def add(self, ways: Iterable[CheckedStep]) -> None:
         """Record each of ``ways`` whose first broken rule has a built-in deviation."""
+        # `broken` lists pairs of a rule and its mismatch.
         self._unexamined.extend(it for it in ways if it.broken and it.broken[0][0].id in _WEAKENED)
 
     def tolerating(self, step: TraceStep) -> frozenset[Deviation]:

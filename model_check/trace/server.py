@@ -15,6 +15,10 @@ nearly every broken rule is only a potential violation.
 
 The disk is followed through ``persist`` lines. A restart must keep what they stored
 (`_lost_write`), and a message must not leave before its state is durable (`premature`).
+
+The *claims* are the trace's own statements on which lines it never omits. A *deviation* is an
+allowed difference from the paper. A sent message is a *promise* of the state that it reports, such
+as a vote. A field that a line omits is `UNSET`; a vote of None means "for nobody".
 """
 
 from __future__ import annotations
@@ -136,6 +140,7 @@ class TracedServer:
     ) -> TracedServer:
         """The server at its first step in the trace: a start, unless that has no line."""
         claims = trace.claims_of(step.server)
+        # The evidence that missing lines may falsify; a rule that needs it is undecided.
         incomplete = frozenset[str]() if claims.has_all_applied else frozenset({"last_applied"})
         if not claims.is_synchronous:
             profile = replace(profile, deviations=(*profile.deviations, VOTES_LATER))
@@ -147,6 +152,7 @@ class TracedServer:
         checker = RuleChecker(profile, incomplete=incomplete, ignored=ignored, features=features)
         belief = (first_belief if isinstance(step.cause, Start) else belief_amid)(step, chains)
         belief = recording(belief, checker.evidence, frozenset(trace.names), claims.has_all_sends)
+
         # A majority of one may lose a term in which it has led, and lead it again.
         may_lose_terms = not claims.is_synchronous and len(trace.servers | trace.joining) == 1
         return cls(
@@ -188,12 +194,14 @@ class TracedServer:
             self.refusals.add(possible)
         if not self.claims.is_synchronous:
             return allowed or self._past.explanations(self.estimated, context, self.checker)
+        # Only a restart with known disk contents has further ways: from what is on the disk.
         if not self.durable or not isinstance(context.event, Restart):
             return allowed
         seen = context.step.observed
         if allowed and UNSET not in (seen.current_term, seen.voted_for, seen.log):
             return allowed
-        # No message has promised what the crash has lost: see `premature`.
+        # The crash may have lost all but `durable`. That is legal, since `premature` has checked
+        # that no message relied on more.
         known = self._earlier.evidence_in(self.durable[0].current_term)
         left = (self.estimated.with_only(durable, known) for durable in self.durable)
         ways = (way for server in left for way in server.possible_steps(context, self.checker))
@@ -216,6 +224,7 @@ class TracedServer:
             tuple(broken for broken in each.broken if self._proves(broken[0], each.observed))
             for each in possible
         ]
+        # The step is a violation only if every way breaks some rule provably.
         is_proven = all(proven) and not self._sends_late_requests(context)
         (rule, mismatch), *_ = min(proven if is_proven else ways, key=_severity)
         return BrokenRule(rule, mismatch, is_proven)
@@ -250,6 +259,7 @@ class TracedServer:
             return self.is_certain
         end = step.after.state.log.last_index
         promises = self.promises
+        # The restart has lost only entries that the server could acknowledge before writing them.
         if rule is restart_log and promises.acknowledged <= end < promises.maybe_unwritten:
             return False
         may_be_late = rule in WHOLE_STEP_RULES or may_only_be_late(rule, step)
@@ -371,6 +381,8 @@ class TracedServer:
             mismatch = self.estimated.sent_before_durable(message, self.durable, rule)
             if mismatch is not None:
                 return rule, mismatch
+        # A commit is premature if it lacks a quorum in every way, once the server counts only the
+        # entries on its disk.
         is_shown = not isinstance(step.observed.commit_index, UnsetType)
         if not (is_shown and self.is_certain):
             return None

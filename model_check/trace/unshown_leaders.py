@@ -91,6 +91,7 @@ class PossibleLeaders:
         term = change.term
         voter = change.voter
         starts = (each.observed for each in trace.steps.starts if each.server == voter)
+        # The claim on arrivals helps only if the request cannot have arrived before the trace.
         is_within = any(until is not None or (it.current_term or 0) < term for it in starts)
         has_all_arrivals = is_within and "receive" in trace.claims_of(voter).complete
         if until is None and trace.torn and self._delivery.may_lack_lines(voter, term):

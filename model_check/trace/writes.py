@@ -16,6 +16,9 @@ A crash may also keep writes that have no line yet. For example, entries 1 to 5 
 later leader sends another entry 4. A restart must then have only entries 1 to 3, which
 `StoredLog.required` computes. Such writes may also raise the term, or change the vote under a
 deviation. An older snapshot and the entries after it may stand for the stored snapshot.
+
+A *deviation* is an allowed difference from the paper, and the *profile* lists those in force. A log
+is a `Chain`: equal logs are the same object, and ``until`` returns a prefix.
 """
 
 from __future__ import annotations
@@ -72,6 +75,7 @@ class StoredVote:
         term = stored.current_term
         if isinstance(term, UnsetType):
             term = max(each.current_term for each in beliefs)
+            # If the term has risen since the last stored one, the vote may belong to either.
             if term != max(self.term, first, 1):
                 return
         else:
@@ -178,6 +182,7 @@ class StoredLog:
             self._base = stored.base
         if (end := last_index(stored)) is None:
             return
+        # As leader, the server may have appended and written entries that no line has shown.
         grown = (
             context.chains.extended(log, *new_entries(context, log, end - log.last_index, term))
             for term, logs in self._led.items()
@@ -220,6 +225,8 @@ class StoredLog:
             self._led[term] = tuple(dict.fromkeys(logs))
         for way in allowed:
             old, new = way.before.log, way.after.log
+            # The step did not merely append: it removed entries, which a write may yet make
+            # durable.
             if new.until(old.last_index) is not old:
                 key = way.after.current_term, old
                 kept = old.meeting(new) if old.beginning is new.beginning else _agreed(old, new)
@@ -265,6 +272,8 @@ class StoredLog:
     def required(self) -> Iterator[Chain]:
         """Yield, for each log in `logs`, the prefix that no outstanding write can remove."""
         for log in self.logs:
+            # An outstanding write may cut the log where a later leader's log conflicts with it, or
+            # where a step has already removed the same entries in memory.
             later = (new for (term, _), new in self._offered.items() if term > log.last_term)
             ends = [log.last_index, *(_agreed(log, new) for new in later)]
             for (term, old), kept in self._replaced.items():

@@ -21,6 +21,10 @@ up to index 4.
 A leader's request has the entries ``runs``, which follow ``index`` and reach up to ``end``. It is
 from an *unknown log* if the tree has no log of its sender for that term, as for a second leader of
 the term. A line number of 0 means that there is no such line in the recording.
+
+A *life* is one run of a server, from a start to a crash. ``origins.empty`` is the index at which an
+empty log ends in this implementation. ``late_start`` is None unless the recording began in a
+running cluster.
 """
 
 from __future__ import annotations
@@ -272,6 +276,7 @@ class AcknowledgementChecks:
             if reply.term == request.term:
                 self._note_rejection(reply)
             return False
+        # The reply's own numbers may limit what it acknowledges. A low nextIndex counts as unset.
         if reply.match_index is not None:
             end = min(end, reply.match_index)
         if reply.next_index is not None and reply.next_index > origins.empty + 1:
@@ -319,6 +324,7 @@ class AcknowledgementChecks:
             return
         matching = (each for each in reversed(state.asked) if (each.term, each.index) == named)
         asked = next(matching, None)
+        # Only a rejection of a known request, which names an entry of the tree, is a claim.
         if asked and asked.index > self._origins.empty and self._tree.is_of_leader(asked):
             lowest[rejection.life] = state.claim(asked, rejection.line)._replace(lacks=lacks)
 
@@ -404,6 +410,7 @@ class AcknowledgementChecks:
             return True
         if index <= state.covered:  # the request may have brought a snapshot along
             return True
+        # The server may have created the entry itself, as the leader of that term.
         if author is None or author.first.sender == server:
             return True
         # The leader of the entry's term had it before its election. Some Rafts begin each log with

@@ -5,6 +5,9 @@ the imported modules. A recording has one of two styles:
 
 - Calls: a request is sent, delivered and handled, and its reply returns to the sender.
 - One-way messages, as in etcd: a response is sent and delivered like a request.
+
+``late_start`` is None unless the recording began in a running cluster. It then tracks which
+evidence may be missing for that reason. A *life* is one run of a server, from a start to a crash.
 """
 
 from __future__ import annotations
@@ -180,6 +183,7 @@ class AllChecks:
             if self._acks.check_previous_of_ack(response) and self._commits.acknowledges(response):
                 self._acks.acknowledges(response)
         elif kind == "rejection":
+            # After an error of its disk, a server may reject entries that it holds.
             if response.line <= self._wire.disk_errors.get(response.life, response.line):
                 self._acks.rejects(response)
         elif kind == "grant":

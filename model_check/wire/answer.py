@@ -81,6 +81,7 @@ def wire_answer(report: WireReport, fields: str | None, stopped_by: str | None =
     lines = count(sum(wire.lines for wire in wires), "line")
     reached = total(wire.reached for wire in wires)
     caveats = [] if causes else [ONLY_MESSAGES]
+    # The renderers leave out a row whose text is empty.
     caveats.append(("not tested", report.untested))
     if reached:
         caveats.append(not_reached_row(name for name in EXPECTED_EVENTS if not reached[name]))

@@ -5,7 +5,8 @@ into one of these *tapped* types, and the checks see nothing else. Terms and ind
 implementation's own numbering.
 
 A *call* is one delivery of a request; in a one-way protocol, it has no reply. ``time`` is in
-milliseconds.
+milliseconds. A *life* numbers one run of a server, from a start to a crash, and a *line* is a line
+number in the recording.
 """
 
 from __future__ import annotations

@@ -177,6 +177,7 @@ class CommitChecks:
         followers has acknowledged. The leader must then keep the entry across a restart.
         """
         progress = self._progress[server, term]
+        # `announced` is the highest index that this leader has already shown as committed.
         if index <= progress.announced[0] or index <= self._origins.empty:
             return
         known = self._known[server]
@@ -197,10 +198,12 @@ class CommitChecks:
                 if not (is_allowed or self._lacks_evidence(term, index, line)):
                     self._report_early_commit(server, term, index, line, sign)
                 return
+        # The commit is allowed. For an entry of this term, see which voters it has relied on.
         if found and found[0] == term and not members.inconclusive_reason:
             if members.changes and not self._may_have_learnt(known, term, index, line):
                 self.replaced_voters.commit(server, term, index, line)
             matches = self.knowledge.highest_possible_matches(server, term)
+            # Count again as if the leader held no entry.
             if members.quorum_index(term, matches | {server: NO_TERM}, members.least_share) < index:
                 progress.own_copy = (index, term), line
             may_need_note = self._may_be_half and index > known.told

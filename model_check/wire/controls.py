@@ -71,6 +71,7 @@ def noticed_in_record(
     noticed: set[Control] = set()
     if verdict.verdict != "conforms":
         return noticed
+    # Alter the opening first, and the whole run (None) only for the controls still unnoticed.
     may_show_more = verdict.lines > _OPENING and verdict.reached["committed entries"]
     for length in (_OPENING, None) if may_show_more else (_OPENING,):
         for control in _SHOWN_BY.keys() - noticed - set(known):

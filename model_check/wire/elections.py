@@ -13,6 +13,9 @@ call, so it is compared with the terms shown before the call began.
 In a one-way protocol, a request is *timely* if it arrives before its receiver has shown a later
 term, and otherwise *stale*. After a late start, a term's requests to a server may be missing,
 unless the server ``was_seen_below`` that term.
+
+A *life* is one run of a server, from a start to a crash. A *deviation* is a safe departure from the
+paper, which the user may allow.
 """
 
 from __future__ import annotations
@@ -132,6 +135,7 @@ class ElectionChecks:
     def started(self, start: TappedStart, *, is_damaged: bool) -> None:
         """Record the start of a server, which may have lost its unstored terms and own votes."""
         old = self.terms[start.server]
+        # The recorder vouches that terms shown up to the line `stored_until` have reached the disk.
         durable = max([old.durable, *(it for it in old.pending if it.line <= start.stored_until)])
         stored = {it.term for it in old.unstored if it.line <= start.stored_until}
         lost = {(start.server, it.term) for it in old.unstored if it.term not in stored}
@@ -167,6 +171,7 @@ class ElectionChecks:
             if (server, term) not in self._leaders:
                 self._leaders.add((server, term))
                 self.tally.check_leader(request, terms.started)
+                # A leader whose quorum has needed its own vote has voted for itself.
                 is_shown = server in self._votes[server, term]
                 if not is_shown and self.tally.has_counted_itself(server, term):
                     asked = self.tally.campaigns[server, term].line
@@ -225,6 +230,7 @@ class ElectionChecks:
         """Record the arrival of a request. Return whether its receiver has shown a later term."""
         request = call.request
         terms = self.terms[call.request.receiver]
+        # A leader of an earlier term may repair a damaged server, which then starts afresh.
         if terms.is_damaged and request.kind != "vote" and request.term < terms.before_start.term:
             terms.shown = terms.durable = terms.before_start = _NEVER
         if self._is_one_way and request.kind != "heartbeat":
@@ -286,6 +292,8 @@ class ElectionChecks:
         leader = self._heard.get((server, term))
         if leader is None:
             return False
+        # A candidate that has lost may clear its own vote; any server may move its vote to the
+        # leader.
         own = OWN_VOTE_CLEARED if first.candidate == server else ()
         return self._findings.allowance.allows(*own, *[VOTE_MOVED] * (second.candidate == leader))
 

@@ -64,6 +64,7 @@ def read_and_check_wire(
         first = _records_in(source, skipped, notes)
         wire = WireRecording(first, corrections or FieldCorrections(), again)
         verdict = check_recording(wire, allowance)
+        # A broken record within the file; a last line that is cut off gets only a note.
         if skipped.fragment:
             raise source.error(*FRAGMENT, *skipped.fragment)
         if not verdict.lines:

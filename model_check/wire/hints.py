@@ -103,6 +103,7 @@ class StallSigns:
         since = self._knowledge.highest_line
         terms = {term: line for term, line in self.terms.items() if line > since}
         vacant = [line for term, line in terms.items() if term not in self._tree.leaders]
+        # One or two terms without a leader are normal: votes may split.
         if len(vacant) >= 3 and 2 * len(vacant) > len(terms):
             yield WireHint(
                 kind="terms-without-leader",

@@ -140,6 +140,7 @@ class ClusterKnowledge:
         if commit > known.told:
             known.told = commit
             known.told_line = request.line
+        # A higher commit index confirms the entries that requests of this term have matched.
         heard = known.heard.setdefault(term, origins.empty)
         if commit > heard:
             known.heard[term] = commit
@@ -150,6 +151,7 @@ class ClusterKnowledge:
             return
         known.open_calls[call.line] = request
         if len(known.open_calls) > MOST_OPEN_CALLS:
+            # Give up on the oldest call; taking it as accepted favours the server.
             self._accept(known, known.open_calls.pop(next(iter(known.open_calls))))
 
     def handled(self, reply: TappedReply) -> None:
@@ -260,6 +262,7 @@ class ClusterKnowledge:
         if match > known.justified:
             held = self._members.quorum_index(term, matches, self._members.share)
             if held > known.justified:
+                # `ANY_INDEX` means that the leader is a quorum by itself.
                 self._justify(known, term, match if held == ANY_INDEX else held, matches)
 
     def _justify(self, known: CommitKnowledge, term: int, index: int, matches: Matches) -> None:

@@ -16,6 +16,9 @@ concluded. A leader's log only grows, so the order of its requests does not matt
 
 Here a *run* is the entries of one term. ``request.runs`` is unrelated: it lists a request's entries
 as ranges of *item numbers*, under which the recording stores them.
+
+``origins`` says how the implementation numbers entries; ``origins.empty`` is the index at which an
+empty log ends. `NO_TERM` stands for an absent term or index.
 """
 
 from __future__ import annotations
@@ -277,6 +280,7 @@ class EntryTree:
         """Add an entry, and compare its predecessor and its command with those seen before."""
         term = entry.term
         line = request.line
+        # Entries that state their own index reveal whether the request was read correctly.
         if entry.own_index is not None and self._precedes_failures(request):
             self._require_offset(entry.own_index - index)
         if not self._show(log, request, index, term):
@@ -285,7 +289,7 @@ class EntryTree:
         if entry.change:
             self.changes.setdefault((index, term), (entry.change, line))
         if index == self._origins.empty + 1:
-            previous_term = NO_TERM
+            previous_term = NO_TERM  # the log's first entry has no predecessor
         if term > previous_term:
             self._begin_run(term, RunStart(index, previous_term, line))
         if entry.command is not None:
@@ -418,6 +422,7 @@ class EntryTree:
                     key="contradicting-terms",
                 )
                 return True
+        # Bootstrap entries, which are written before the first election, may have term 0.
         lowest = 0 if index <= self._origins.bootstrap else self._origins.first_term
         if lowest <= term <= request.term:
             return False

@@ -14,6 +14,9 @@ the terms 1 1 2, and hearing from a leader with 1 1 3, only entry 2 is required.
 No message shows the loss itself, so `_report_loss` picks the rule by the likeliest cause: a
 snapshot, a restart or a truncation. A ``position`` is an entry's index and term. A *citation* is a
 line of the recording with a remark.
+
+To *withhold* a finding is to make the verdict inconclusive in its place. `NO_TERM` stands for an
+unknown term.
 """
 
 from __future__ import annotations
@@ -96,6 +99,7 @@ class LossChecks:
                     f"in line {claim.line}, server {server} acts as if it lacked the snapshot that "
                     f"it has answered in line {snapshot.citations[-1][0]}"
                 )
+                # True: the server declares that it may reply first. None: it declares nothing.
                 if snapshot.start.has_async_snapshots:
                     self._findings.note(lacks, topic="snapshot")
                     continue
@@ -237,6 +241,8 @@ class LossChecks:
         restart = _restart_between(required, claim)
         snapshot = claim.snapshot
         signs: list[Citation | None] = [restart]
+        # The last request that the server accepted, if it did so after the acknowledgement. If the
+        # claimed log ends just where this request does, the request may have truncated it.
         late = (
             claim.accepted.call.request if claim.accepted and claim.accepted.line > since else None
         )

@@ -18,6 +18,9 @@ A change either lists all ``voters``, or has ``steps`` that each give one server
 ``incoming`` are a configuration's voters, and ``outgoing`` the old voters of a joint one.
 ``matches`` are match indexes by server. A ``share`` is the part of the voters that makes a quorum:
 `HALF` or `MAJORITY`.
+
+The *tree* has the leaders' logs, as far as their requests show them. `NO_TERM` is below every term
+and index, and `ANY_INDEX` above.
 """
 
 from __future__ import annotations
@@ -66,6 +69,7 @@ class Membership:
         entries = [_ShownChange(index_term, *shown) for index_term, shown in tree.changes.items()]
         entries = sorted(filter(self._is_after_start, entries), key=lambda entry: entry.index_term)
         has_steps = any(entry.change.voters is None for entry in entries)
+        # Unless the recording declares otherwise, a Raft that looks like etcd changes on apply.
         is_etcd = has_steps or wire.messages.is_one_way
         self.is_on_apply = cluster.changes == "on_apply" if cluster.changes else is_etcd
         self._may_change = bool(entries or cluster.changes or is_etcd)
@@ -133,6 +137,7 @@ class Membership:
         if wire.begins_late:
             start = min(start, wire.origin_evidence.first_commit)
         log = self._tree.leaders.get(term)
+        # A sole voter elects itself without messages.
         if log and vote_request is None and self._changes and log.first.sender in self.sole_voters:
             return "no RequestVote shows which configurations the leader has"
         terms = (term, vote_request.index_term) if vote_request else (term,)
@@ -274,6 +279,7 @@ class Membership:
         first = self._wire.origin_evidence.first
         voters = set(roster.lives)
         voters -= {server for server, up in roster.first_starts.items() if up.voter is False}
+        # Reversed, so that each server's first change overwrites its later ones.
         first_steps = dict(reversed([step for entry in entries for step in entry.change.steps]))
         for name, becomes in first_steps.items():
             if (server := self._names.get(name)) is not None:
@@ -358,6 +364,7 @@ class Membership:
                 return found[0] == term
             if (campaign := self._winning_request(leader_term)) is None:
                 return True
+            # The entry lies beyond the log with which this leader was elected.
             if index > campaign.index + self._wire.origins.last.least:
                 return False
             leader_term = min(campaign.index_term, leader_term - 1)

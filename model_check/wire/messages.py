@@ -4,6 +4,9 @@ For example, ``Raft.AppendEntries`` with ``{"Term": 2, "PrevIdx": 4, ...}`` beco
 `TappedRequest` of the kind `append`. A message's *shape* says which of its fields has which role.
 The one-way messages of etcd raft and raft-rs have fixed fields, and their responses are read like
 requests.
+
+A *life* is one run of a server, from a start to a crash. `NO_TERM` stands for an absent term or
+index.
 """
 
 from __future__ import annotations
@@ -124,7 +127,18 @@ class MessageReader:
             # Of the remaining replies, only those to pre-votes are kept, and they are never
             # binding.
             may_grant = _may_grant(value)
-            reply = TappedReply(call, line, False, NO_TERM, may_grant, True, None, None, None, 0)
+            reply = TappedReply(
+                call,
+                line,
+                is_binding=False,
+                term=NO_TERM,
+                success=may_grant,
+                is_plain=True,
+                match_index=None,
+                next_index=None,
+                commit=None,
+                stated=0,
+            )
             return reply if kind == "pre-vote" else None
         shape = self.shapes.shape(request.method, f"{kind} reply", value)
         if self.shapes.is_quoted:
@@ -207,16 +221,16 @@ class MessageReader:
             sender,
             record.life,
             record.to,
-            self._roster.lives[sender] != record.life,
+            self._roster.lives[sender] != record.life,  # is_after_crash
             term,
             index,
             index_term,
             commit,
-            False,
-            None,
+            False,  # has_commit_term; the callers set this and the next field
+            None,  # snapshot_index
             runs,
-            index + count,
-            self.entries.entry(runs[-1][1], line).term if runs else index_term,
+            index + count,  # end
+            self.entries.entry(runs[-1][1], line).term if runs else index_term,  # end_term
         )
         signs = self.origin_evidence
         if kind in LEADER_REQUESTS:

@@ -180,6 +180,7 @@ class OriginEvidence:
     def _before_first_leader(self, request: TappedRequest, first: TappedRequest) -> None:
         """Count the bootstrap entries in a candidate's log."""
         self._has_leader |= request.kind != "vote"
+        # Only logs that end in term 0 count, and only if elections begin above that term.
         if self._has_leader or not first.index_term == request.index_term == 0 < self.first_term:
             return
         # A placeholder takes at most index 1, and the same index in every log.
@@ -257,6 +258,7 @@ class OriginEvidence:
         apply = max(empty, 0)
         if first and first.command == self._first_command and 0 <= first.index <= 2:
             apply = first.index - 1
+        # Each field has either the origin that it has shown, or that of prevLogIndex.
         possible = {"last": (last, empty), "commit": (commit, empty), "apply": (apply,)}
         return _with_shifts(self.first_term, empty, possible, given)
 

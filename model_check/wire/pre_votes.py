@@ -145,10 +145,12 @@ class PreVoteChecks:
         them, and an operator may force an election; but a stale grant may also be the cause."""
         server = request.sender
         term = request.term
+        # No grant can be the cause, or the server is retrying its election of the previous term.
         if server not in self._last_grants or (server, term - 1) in self._campaigns:
             return
         _, granted_term, line = self._last_grants[server]
         grants = self._rounds[server][granted_term].grants
+        # Only the grants for an earlier term make a quorum, and no transfer explains the election.
         if (
             granted_term < term
             and not self._unused_transfers[server]

@@ -10,6 +10,9 @@ recognised only once the whole wire is read, so the accessors drop it as they re
 
 Everything that grows with the recording is kept in collections that spill to a file; ``table[number
 >> BLOCK_BITS]`` is the block of such a table that has ``number``.
+
+A *life* is one run of a server, from a start to a crash; `servers` has each server's present life,
+and `owners` each life's server. A *gap* says that messages may be missing from its line on.
 """
 
 from __future__ import annotations
@@ -136,6 +139,7 @@ class WireRecording:
         cluster = self.roster.cluster
         empty = self.origins.empty
         first = self.origin_evidence.first_append
+        # Bootstrap entries, with which all servers of a new cluster start, count as committed.
         if cluster and cluster.bootstrap is not None:
             return max(cluster.bootstrap, empty)
         if self.origin_evidence.is_new_cluster or not first:
@@ -298,6 +302,7 @@ class WireRecording:
         if record.to not in self.servers:
             self.roster.name(line, record.to)
         try:
+            # A message of a server to itself is left out.
             request = sender != record.to and self.messages.request(line, record, sender)
         except NotUnderstood as problem:
             self.note_unread(record.method, line, problem)
@@ -350,6 +355,7 @@ class WireRecording:
         value = record.v
         if call is not False and not isinstance(call, TappedCall):
             raise MalformedWire(line, f"call {record.call} is not being handled", _IN_ORDER)
+        # The call was left out (False), or has no reply, or its reply only reports an error.
         if not call or value is None or value.get("type") == "error":
             block[record.call] = call and UnansweredCall(call)
             return

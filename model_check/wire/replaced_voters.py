@@ -121,6 +121,7 @@ class ReplacedVoterChecks:
             held = self._members.held_since(term, progress[server, term].matches, since)
             later = (leader.announced[0] for (_, led), leader in progress.items() if led > term)
             commits = f"line {line} commits index {index} by the voters before entry {since}"
+            # The new voters hold the entry in the end, or a later leader has committed beyond it.
             if held >= index or any(announced > index for announced in later):
                 self._findings.note(
                     f"{commits}. Its leader may have switched late, and the new voters catch up",

@@ -7,6 +7,9 @@ creates another entry with the same index and term, and its requests need not sh
 So the verdict depends on ``keeps_role`` in the record of the server's start. If that is false, a
 resumed term violates ELECT-CANDIDATE. If it is absent, and entries are at risk, the verdict is
 inconclusive. In every case, the server must hold those entries from then on.
+
+A *life* is one run of a server, from a start to a crash. ``late_start`` is None unless the
+recording began in a running cluster.
 """
 
 from __future__ import annotations

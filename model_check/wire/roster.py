@@ -1,7 +1,7 @@
 """Tracks the servers in a recording of Raft messages: their starts, ids and declared membership.
 
-An ``up`` record begins a life, and other records name their sender by its life. The optional
-``cluster`` record declares the first voters.
+An ``up`` record begins a *life*, one run of a server up to its crash. Other records name their
+sender by the number of its life. The optional ``cluster`` record declares the first voters.
 """
 
 from __future__ import annotations

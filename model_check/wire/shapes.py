@@ -56,6 +56,7 @@ _NUMBER = re.compile(r"0|-?[1-9][0-9]{0,19}")
 _QUALIFIER_TYPES = {"append reply": (bool, int), "snapshot reply": (bool,)}
 """By kind of reply, the types of the further fields that may restrict an acknowledgement."""
 _SERVER_ID_FIELD = r"(?!.*(last|log|pre)).*id|me|from|to|leader|candidate|.*version"
+"""The names of numbers that identify a server or a version, and so are no term or index."""
 
 
 class NotUnderstood(Exception):
@@ -149,6 +150,7 @@ class ShapeTable:
         `is_quoted`. The first value that is understood only after conversion sets `is_quoted`."""
         plain_value = without_quotes(value)
         if not self.is_quoted:
+            # Try the conversion on a separate table, so that a failure leaves this one unchanged.
             trial = ShapeTable(self._corrections)
             trial._expect_quotes()
             if plain_value == value or trial.shape(method, kind, plain_value).problem:
@@ -255,6 +257,7 @@ class ShapeTable:
             _note_others(
                 found, {path[0]: content for path, content in unassigned.items() if len(path) == 1}
             )
+        # If all roles are plain top-level fields, `read` can fetch them by `keys` alone.
         is_flat = all(isinstance(getter, itemgetter) for getter in found.getters.values())
         if is_flat and not (found.problem or found.must_be_empty):
             found.keys = tuple(map(found.names.get, READ_ORDER[kind]))
@@ -408,6 +411,7 @@ def _find_field(
                 raise NotUnderstood(f"each of {names} may be its {role}")
             if found:
                 return found[0]
+    # Misspelt names are tried only for the roles that no check can do without.
     if not wanted.is_required and role not in ("entries", "success"):
         return None
     fitting = [path for path in unassigned if len(path) == 1 and _fits(unassigned[path], wanted)]

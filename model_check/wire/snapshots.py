@@ -76,7 +76,7 @@ class SnapshotReplies:
     def campaign(self, request: TappedRequest) -> None:
         """Take a RequestVote whose log ends with an answered snapshot as proof of its
         installation."""
-        snapshot = self._highest[request.sender].get(False)
+        snapshot = self._highest[request.sender].get(False)  # the one that is not yet proved
         end = request.index + self._origins.last.least, request.index_term
         if snapshot and snapshot.position == end and snapshot.term < request.term:
             cited = *snapshot.citations, (request.line, "its log ends with the snapshot")

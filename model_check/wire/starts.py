@@ -43,6 +43,7 @@ def after_starts(
                 held.append((line, pending))
         if len(held) > _MOST_HELD:
             raise _never_starts(held)
+    # Dropping the rest is safe only if some server has started, and no delivery is among it.
     if held and (len(lives) == 1 or any(type(pending) is DeliverRecord for _, pending in held)):
         raise _never_starts(held)
     if held:

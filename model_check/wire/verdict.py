@@ -60,6 +60,7 @@ def check_recording(wire: WireRecording, allowance: Allowance | None = None) -> 
     """Check a parsed recording, and return the verdict."""
     checks = AllChecks(wire, allowance)
     problems = list(_parsing_problems(wire))
+    # The possible violations that the checks could not prove, each as a reason in words.
     withheld = list(checks.findings.withheld.values())
     violations = sorted(checks.findings.violations.values(), key=lambda violation: violation.line)
     if problems:
@@ -72,6 +73,7 @@ def check_recording(wire: WireRecording, allowance: Allowance | None = None) -> 
         line, why = wire.gap
         gap = f"from line {line} on, messages may be missing"
         withheld.insert(0, f"{gap}: {shortened(why, 200)}" if why else gap)
+        # A violation also stands if its last line of evidence precedes the gap.
         violations = [
             violation
             for violation in violations
@@ -185,14 +187,14 @@ def quoted(wire: WireRecording, citation: Citation) -> QuotedRecord:
     record = wire.record(line)
     request = wire.request_of(record)
     fields = dict(record.get("v") or {})
-    if request is None:
+    if request is None:  # a record about one server, such as a start or an apply
         source, destination = record.get("server", wire.owners.get(record.get("life", 0))), None
     elif record["e"] in ("send", "deliver"):
         source, destination = request.sender, str(request.receiver)
         if fields and request.runs:
             name = wire.shapes.reading.get((request.method, request.kind), {}).get("entries")
             fields |= {name: _abridged_entries(wire, request)} if name in fields else {}
-    else:
+    else:  # a reply, which travels back; only its ``handled`` record has the fields
         source, destination = request.receiver, str(request.sender)
         fields = wire.record(wire.reply(record["call"]).line).get("v") or {}
     return QuotedRecord(

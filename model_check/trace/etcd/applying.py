@@ -50,6 +50,7 @@ class AppliedConfigurations:
         if index > self.index:
             self.index = index
             return _reporting(replace(step, applied=(EntryApplied(place, index),)), members)
+        # No committed entry has these voters. Unless the trace hides one, the rules report that.
         if not index and members not in (self.first, NO_MEMBERS):
             is_hidden = self.configurations.has_past
             return replace(step, cause=_HIDDEN) if is_hidden else _reporting(step, members)

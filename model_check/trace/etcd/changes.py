@@ -46,6 +46,7 @@ class _ServerLines:
     def add(self, place: Place, event: EtcdEvent) -> Iterator[PlacedEvent]:
         """Add the server's next event, and yield the events that are now complete."""
         yield from self.release_applied(event)
+        # The leader has appended more entries than commands, so one is a configuration.
         if _acknowledges_itself(event) and event.log > self.log + self.commands:
             # A change without servers, which leaves a joint configuration, has no line.
             where, change = self.proposed or (place, replace(event, msg=None, prop=None))

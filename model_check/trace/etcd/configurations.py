@@ -99,16 +99,19 @@ class Configurations:
         """Whether a server ran before the trace, so that its log may hide configurations."""
         self._read_starts(events)
         leaderships = _leaderships(events)
+        # First pass: `_logs[n]` has the configuration entries of the leader of `_terms[n]`.
         self._terms = [0]
         self._logs = [max(self.bootstrapped.values(), key=len, default=[])]
         for term, led in sorted(leaderships.items()):
             self._logs.append([*self._log(led.source, led.last_inherited), *led.own])
             self._terms.append(term)
         self._by_position = {(each.index, each.term): each for log in self._logs for each in log}
+        # Second pass: credit the voters in each line to the last committed entry.
         for place, event in events if self._by_position else ():
             if (committed := self.committed(event)) and (members := members_in(place, event)):
                 shown = committed[-1].shown
                 shown[members] = shown.get(members, False) or event.role in COUNTING_ROLES
+        # Third pass: settle each leader's own entries. `first` keeps the members before them all.
         first = {log[0]: log[0].members for log in self._logs if log}
         for term, log in zip(self._terms[1:], self._logs[1:], strict=True):
             for number in range(len(log) - len(leaderships[term].own), len(log)):

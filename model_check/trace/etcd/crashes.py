@@ -114,6 +114,7 @@ class _Batches:
         elif message is not None and event.name.startswith("Send"):
             self.sent[place] = message
         elif message is not None and message.entries:  # the index of a snapshot is 0
+            # Entries arrive for positions where the server's log already has uncommitted ones.
             self.may_replace |= max(message.index, event.state.commit) < event.log
             self.may_replace |= message.type == "MsgSnap"
 
@@ -134,6 +135,7 @@ class LostWrites:
         crashes = [each for place, event in events for each in servers[event.nid].add(place, event)]
         if not crashes:
             return
+        # For the messages of batches that may be lost: how often each was sent, and if it arrived.
         doubtful = {message for each in crashes for message in _sent(each.batches).values()}
         self._copies = Counter[EtcdMessage]()
         self._arrived = set[EtcdMessage]()
@@ -148,6 +150,7 @@ class LostWrites:
         """Record the batches before ``crash`` as torn or as void, by the state that it has left."""
         found = crash.found
         batches = self._unconfirmed(crash.batches)
+        # The positions of the batches during whose write the crash may have happened.
         starts = [first for first, each in enumerate(batches) if each.may_leave(found)]
         if not starts:
             return  # all was written, or the server has broken a promise: the rules say which

@@ -194,7 +194,7 @@ def message_of(place: Place, event: EtcdEvent) -> ObservedMessage:
                 source=source,
                 destination=destination,
                 term=message.term,
-                last_included_index=message.entries,
+                last_included_index=message.entries,  # etcd logs the index in this field
                 last_included_term=ELIDED_TERM,
             )
         case "MsgAppResp" | "MsgHeartbeatResp":

@@ -43,6 +43,7 @@ from raft_ref import Index, NodeId, Term
 from raft_ref.features import MEMBERSHIP
 
 _CLAIMS = replace(ALL_CLAIMS, complete=ALL_CLAIMS.complete - {"apply"}, ignores_apply_order=True)
+"""The guarantees of etcd's logging: every step has its lines, but applied entries have none."""
 
 
 def read(lines: PlacedLines) -> Trace:
@@ -87,6 +88,7 @@ def read_records(records: Iterable[tuple[Place, EtcdEvent | Loose]]) -> Trace:
 def _steps(found: SpillingList[PlacedEvent]) -> Iterator[TraceStep]:
     lost = LostWrites(found)
     if lost.void:
+        # Without its ``Ready``, a batch that a crash has lost whole is discarded at the restart.
         found = SpillingList(each for each in found if each[0] not in lost.void)
     term_at = _snapshot_terms(event for _, event in found)
     configurations = Configurations(found)

@@ -74,6 +74,7 @@ class _EtcdStepDraft:
 
 _PRE_CANDIDATE = "StatePreCandidate"
 _UNRELIABLE = ("InitState", "Ready", "Replicate")
+"""The events whose lines may show another state than the one after their step."""
 
 
 @dataclass(slots=True)
@@ -141,6 +142,7 @@ class StepAssembler:
 
     def _continue(self, place: Place, event: EtcdEvent) -> None:
         """Begin a new step, unless the line belongs to the last step."""
+        # etcd logs no event for becoming a pre-candidate; only the role in the next line shows it.
         if event.role == _PRE_CANDIDATE and (self.last is None or self.last.role != event.role):
             self.uses_pre_vote = True
             if event.name == "Ready":  # any other line begins a step of its own
@@ -195,6 +197,7 @@ class StepAssembler:
 
     def take_steps(self, *, at_end: bool = False) -> Iterator[TraceStep]:
         """Remove and yield the steps that no later line can change; all steps if ``at_end``."""
+        # The last durable step stays, since the next line may still supply its state.
         count = len(self.steps) if at_end else max(self.durable - 1, 0)
         taken, self.steps[:count] = self.steps[:count], []
         self.durable -= count
@@ -213,6 +216,8 @@ class StepAssembler:
         entries = self.applied.configurations.bootstrapped.get(event.nid, [])
         self.applied.first = members
         self.applied.index = event.state.commit
+        # If the log holds just the configuration entries of a new cluster, it is known. Otherwise a
+        # base stands for all its entries.
         if len(entries) == event.log > 0:
             log = LogChange(1, tuple(each.entry for each in entries))
             state = replace(state, base=LogBase(0, 0, NO_MEMBERS), log=log)

@@ -45,6 +45,7 @@ def _is_record(value: dict[str, Any]) -> bool:
     names = set(map(plain, value))
     if "nid" not in names and has_level(value) and not isinstance(value.get("state"), dict):
         return False
+    # Only etcd has "nid", so one more field suffices with it; the other names are common.
     return len(names & {"nid", "name", "state", "role"}) >= (2 if "nid" in names else 3)
 
 

@@ -49,6 +49,7 @@ class OtherKinds:
     @property
     def doubt(self) -> str | None:
         """Return why an unknown message may hide a violation; None if all are harmless."""
+        # An unknown answer is suspect only if the trace has no reply of the proper kind at all.
         answers = (each for due, each in self._answers.items() if due not in self.understood)
         found = self._first or next(answers, None)
         if found is None:

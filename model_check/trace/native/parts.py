@@ -214,6 +214,7 @@ class Parts:
                 place,
             )
         if isinstance(message, OpaqueMessage) and isinstance(cause, MessageArrival):
+            # An unknown kind that is sent back to a request's sender may be a misnamed reply.
             due = _REPLIES.get(type(cause.message))
             if due and message.destination == source_of(cause.message):
                 self.kinds.add_answer(place, part.kind, due)
@@ -236,6 +237,7 @@ class Parts:
             if not isinstance(message, OpaqueMessage):
                 self.kinds.understood.add(kind)
                 return message
+        # Count the unreadable kinds, which the result lists.
         self.kinds.add(place, part.kind, text, is_extension=kind in _OF_EXTENSIONS)
         return OpaqueMessage(source, destination, part.kind)
 
@@ -243,6 +245,7 @@ class Parts:
         self, place: Place, source: NodeId, destination: NodeId, kind: str, text: bytes
     ) -> ObservedMessage:
         if kind == "AppendEntries":
+            # A line may give only the number of entries. The search for bytes avoids most decoding.
             if b"entry_count" in text and "entry_count" in decode_strictly(text, _OBJECT):
                 return _elided(source, destination, decode_strictly(text, _ELIDED))
             shown = decode_strictly(text, _REQUEST)

@@ -88,6 +88,7 @@ class PlainLines:
         assert isinstance(step.observed.log, LogChange)
         self.log_end = step.observed.log.start - 1 + len(step.observed.log.entries)
         observed = replace(step.observed, log=LogChange(1))
+        # Holds the fields that plain steps leave unchanged; its cause and its log are never read.
         self._previous = TraceStep(step.place, step.server, HeartbeatTimeout(), observed)
         self._server = step.server
         self._rank = step.place.rank
@@ -157,6 +158,7 @@ class PlainLines:
             self._requests.begin(self._server, read)
         if len(self._steps) >= spilling.PAGE:
             self.finish()
+        # Later lines fill the empty lists: sent messages, applied entries and answered reads.
         self._steps.append(PlainStep([], number, received, command, read, expired, *change, [], []))
         return True
 

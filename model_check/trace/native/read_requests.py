@@ -44,6 +44,7 @@ class _ReadFields(ProtocolPart, frozen=True, kw_only=True):
     term: Annotated[int, Meta(ge=0, le=MOST)]
     id: int | str
     index: Natural | UnsetType = UNSET
+    """The read index in a reply; unset in a request."""
 
 
 _FIELDS = msgspec.json.Decoder(_ReadFields)
@@ -167,6 +168,7 @@ class ReadRequests:
             fields = decode_strictly(bytes(part.fields), _FIELDS)
         except AdapterProtocolError:
             return None  # its fields may mean anything
+        # Only a reply has an index, and only a request may lack a term.
         is_whole = is_reply == (fields.index is not UNSET) and (fields.term or not is_reply)
         if not is_whole or self._parts.address(place, own) != server:
             return None

@@ -9,7 +9,10 @@ a step of its server, and output lines such as ``send`` and ``apply`` join that 
 So each server has one open `StepDraft`, which is stored when its next step begins.
 
 If a server's lines show whole steps and its whole state, they first go to `PlainLines`, which packs
-them for the fast path. A line that does not fit there returns to the general path.
+them for the checker's fast path. A line that does not fit there returns to the general path.
+
+A line that does not decode strictly is kept as `Loose` JSON. `Variants` then tries to repair its
+spelling.
 """
 
 from __future__ import annotations
@@ -214,6 +217,8 @@ class _Reader:
             else:
                 self._add_step(place, server, line)
         except (AdapterProtocolError, UnknownWord) as error:
+            # A trace with unknown features may have lines of a newer format. Such a line becomes a
+            # step that the rules do not cover.
             if self._unknown is None:
                 raise malformed_line(place, error) from None
             text = as_json(record.value) if isinstance(record, Loose) else _identity(record)
@@ -237,6 +242,7 @@ class _Reader:
         if self.header.chronological and self._is_joined:
             notes.append('a file has the first line twice, so "chronological" was left out')
         features = frozenset(self.header.features).intersection(FEATURES)
+        # Replies to ReadIndex show that followers serve reads, even if the header omits that.
         has_read_replies = kind_name(ReadIndexReply) in kinds.understood
         if has_read_replies and "follower_reads" in supported(features | {"follower_reads"}):
             features |= {"follower_reads"}
@@ -258,6 +264,8 @@ class _Reader:
 
     def _with_shown(self, claims: Claims) -> Claims:
         """Return the first line's ``claims``, and the further claims that all steps bear out."""
+        # The members in force are known if every step shows the log and, where a change takes
+        # effect on apply, every applied entry has a line.
         has_effects = claims.has_all_applied or "members_on_apply" not in self.header.features
         if claims.is_synchronous and has_effects and "log" not in self._hidden:
             claims = replace(claims, complete=claims.complete | {"configurations"})
@@ -363,6 +371,7 @@ class _Reader:
     def _add_output(self, place: Place, server: NodeId, line: OutputLine) -> None:
         if server not in self._last:
             self._require_no_start(place, server, line)
+            # An output needs a step. A heartbeat timeout stands for a step without a known cause.
             self._begin(TraceStep(place, server, HeartbeatTimeout()))
         draft = self._last[server]
         if isinstance(draft.beginning.cause, Start):
@@ -412,6 +421,7 @@ def _is_opaque(cause: object) -> bool:
 
 
 def _identity(line: AnyTraceLine) -> bytes:
+    """Return the JSON of ``line`` with only its event and its server."""
     return as_json({"event": line.__struct_config__.tag, "server": line.server})
 
 

@@ -69,6 +69,11 @@ _HINT = re.compile(
     r'|"(?:state|fields|voted_for|vote_granted|leader_commit|match_index)"\s*:',
     re.IGNORECASE,
 )
+"""Matches text that looks like a line of a trace, even if it is escaped or is not JSON."""
+
+_SIMILAR_FIELD = 0.78
+_SIMILAR_EVENT = 0.85
+"""The least similarity, as `difflib` measures it, at which a name counts as a misspelling."""
 
 
 def is_header(value: dict[str, Any]) -> bool:
@@ -82,6 +87,7 @@ def _is_record(value: dict[str, Any]) -> bool:
     found = value if "event" in value else {plain(key): each for key, each in value.items()}
     event = found.get("event")
     parts = [part for each in ("state", "message") if isinstance(part := found.get(each), dict)]
+    # A log level, such as "info", suggests a logger's own line, which needs more signs to count.
     shows_level = has_level(value) or has_level(found)
     is_logged = shows_level and not parts
     has_part = any(map(_has_our_fields, parts)) if shows_level else bool(parts)
@@ -89,10 +95,11 @@ def _is_record(value: dict[str, Any]) -> bool:
         if word_among(event, _EVENTS):
             return not is_logged or not all(map(_is_of_any_logger, value))
         return "server" in found and (
-            has_part or not shows_level or _is_like(event, _PLAIN_EVENTS, 0.85)
+            has_part or not shows_level or _is_like(event, _PLAIN_EVENTS, _SIMILAR_EVENT)
         )
     if "server" in found:
         return has_part or any(_is_like(key, frozenset({"event"})) for key in found)
+    # A line of etcd's format counts too, so that the error can suggest that format.
     is_etcd = "nid" in found and "state" in found
     is_first = found.keys() >= {"format", "servers"} and not is_logged
     return is_etcd or is_first or found.get("format") == "raft-ref"
@@ -107,7 +114,7 @@ def _has_our_fields(value: object) -> bool:
 
 
 @lru_cache(maxsize=1024)
-def _is_like(name: str, names: frozenset[str], least: float = 0.78) -> bool:
+def _is_like(name: str, names: frozenset[str], least: float = _SIMILAR_FIELD) -> bool:
     return bool(get_close_matches(plain(name)[:100], names, 1, least))
 
 

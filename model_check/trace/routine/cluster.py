@@ -90,6 +90,8 @@ def _is_covered(server: TracedServer) -> bool:
     server's routine steps."""
     checker = server.checker
     concerned = {rule.id for rule in checker.rules if rule.concerns & ROUTINE_ASPECTS}
+    # The side conditions of the allowed deviations must be about nothing that occurs here.
     promises = (it for each in checker.profile.promising for it in each.promises.parts)
     keeps_promises = all(each.left in ABSENT_QUANTITIES for each in promises)
+    # The fast path does not follow the disk, which `durable` holds if the trace logs all writes.
     return concerned <= IMPLIED_RULES and keeps_promises and not server.durable

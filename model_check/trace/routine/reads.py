@@ -109,6 +109,7 @@ class RoutineReads:
         answered = old.answered
         confirmed = old.confirmed
         number = reply.round if reply else 0
+        # Find the highest round that a quorum has answered. The leader answers all of its own.
         if reply and number and (number > confirmed or self._is_alone):
             answered = {**answered, reply.source: max(number, answered.get(reply.source, 0))}
             numbers = {**answered, self._id: max(sent, *answered.values())}
@@ -134,6 +135,7 @@ class RoutineReads:
         lease = self._lease
         if self._is_alone or lease is None or lease.has_transferred:
             return self._leads and self._is_alone
+        # A confirmed round gives a lease, unless that has expired or was revoked.
         return self._leads and rounds.confirmed > max(rounds.expired, self._initial.revoked)
 
     def _may_answer(
@@ -142,6 +144,8 @@ class RoutineReads:
         """Whether ``read``, which began after step ``begun``, may be answered at ``index``.
         ``leased`` is the last step after which the leader needed no round."""
         # READ-LEADER, READ-OWN-TERM, READ-INDEX, READ-CONFIRMED, LEASE-GRANT, LEASE-TRANSFER
+        # `given_index` is the index that the leader gave a follower for this read.
+        # `inherited_index` is what a leader must reflect of earlier terms.
         if read.given_index is not None:
             return index >= read.given_index
         if read.is_confirmed:

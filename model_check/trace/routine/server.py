@@ -11,6 +11,9 @@ or as a follower. `RoutineServer.belief` turns the numbers back into a belief.
 
 Each condition is sufficient for the rules that its comment names, and none is necessary. So False
 means only that the full check must decide.
+
+A belief's *evidence* is the history that the rules need, such as the acknowledgements received. Its
+optional fields are None if no rule in force reads them, and are then left None.
 """
 
 from __future__ import annotations
@@ -72,19 +75,24 @@ def is_settled(server: NodeId, belief: Belief, members: Members) -> bool:
     if belief.commit_index < max(belief.base, log.beginning.last_index):
         return False
     if evidence.sent_timeout_now or (evidence.lease and not evidence.reads):
-        return False
+        return False  # a transfer of leadership, or a lease that `RoutineReads` would not follow
+    # The fast path does not keep the history that some deviations need: the reads that have
+    # begun (empty is fine for a follower), reported commit indexes, and a former candidacy.
     if evidence.begun_reads or (evidence.begun_reads is not None and belief.role == "leader"):
-        return False  # routine steps do not record these
+        return False
     if evidence.reported_commit is not None or evidence.candidacy:
-        return False  # nor these
+        return False
+    # Where members change on apply, the log's last configuration must be applied and committed.
     if (effective := evidence.effective_index) is not None:
         is_in_effect = log.configuration_index <= min(effective, evidence.last_applied)
         if not is_in_effect or effective > belief.commit_index:
             return False
     if belief.role == "leader":
+        # The evidence must already be that of a leader, since routine steps will not update it.
         is_quiet = not evidence.in_contact and server in evidence.leaders
         has_led = evidence.reads is None or evidence.reads.inherited_index is not None
         return is_quiet and has_led and members.is_voter(server)
+    # Nothing may be left over from a time as leader.
     return not evidence.silent_peers and not evidence.transfer_abandoned
 
 
@@ -147,6 +155,8 @@ class RoutineServer:
             return False
         applied = step.applied[-1].index if step.applied else self._applied
         reads = self._reads
+        # Rounds of heartbeats confirm reads. None means that the step's reads are not routine, or
+        # that reads are not followed, in which case the step may answer none.
         rounds = reads and reads.rounds_after(step, min(applied, commit))
         if rounds is None and (reads or step.answered):
             return False
@@ -228,6 +238,7 @@ class RoutineServer:
         property. This changes shared state, so it must be a step's last condition."""
         trunk = self.trunk
         term = self._term
+        # Nothing is new if some server has committed as much, in this term or an earlier one.
         if commit == self._commit or (commit <= trunk.committed and trunk.committed_in <= term):
             return True
         if not self._cluster.commits(self._id, self._commit, trunk.prefix(commit), term):

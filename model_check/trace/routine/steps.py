@@ -98,7 +98,7 @@ class MessageId(Struct, array_like=True, gc=False):
 
     block: Block
     key: bytes
-    """Equal for equal messages, and for no others."""
+    """Equal for equal messages, and for no others. A set is split by `block`, then by key."""
 
 
 class PlainMessage(MessageId, array_like=True, gc=False):

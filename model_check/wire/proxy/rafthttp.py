@@ -148,6 +148,7 @@ def _stream_of(request: _Request) -> _Carrier | None:
     body_format = _STREAMS.get(request.path.rpartition(b"/")[0])
     if body_format is None:
         raise Undecodable("a request has an unknown path below /raft")
+    # The messages flow back to the caller, so the request's addressee is their sender.
     sender, receiver = map(request.member_id, (b"x-raft-to", b"x-server-from"))
     return _Carrier(FramedBody(body_format()), request, sender, receiver)
 

@@ -96,6 +96,7 @@ def decode_message(data: bytes) -> RaftMessage | None:
     fields = _ProtobufFields(data)
     kind = fields.name(1, _MESSAGE_TYPES, "message")
     to = MemberId(fields.number(2))
+    # Field 3 is the sender.
     if kind == "MsgHeartbeat" and not to and not fields.number(3):
         return None
     return RaftMessage(
@@ -129,6 +130,7 @@ def decode_entry(data: bytes) -> RaftEntry:
         change_type = change.name(2, _CHANGE_TYPES, "change")
         node = MemberId(change.number(3))
         return entry._replace(changes=(RaftConfChange(change_type, node, change.string(4)),))
+    # A ConfChangeV2: field 2 lists the changes, and field 1 asks for a joint configuration if set.
     changes = tuple(
         RaftConfChange(single.name(1, _CHANGE_TYPES, "change"), MemberId(single.number(2)))
         for single in map(_ProtobufFields, change.strings(2))
@@ -165,6 +167,7 @@ class _ProtobufFields:
             if offset == len(data):
                 return
             key, offset = _varint(data, offset)
+            # A key's lowest three bits give the encoding, and the others the field's number.
             value, offset = _value(data, offset, key & 7)
             self._values.setdefault(key >> 3, []).append(value)
         raise Undecodable(f"a message has {MAX_REPEATED:,} fields or more")

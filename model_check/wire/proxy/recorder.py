@@ -38,6 +38,7 @@ from model_check.wire.proxy.raftpb import MemberId, RaftConfChange, RaftEntry, R
 from model_check.wire.proxy.voters import FirstMembers, ListedMember, UnknownVoters, first_members
 
 _TRANSFER = b"CampaignTransfer"
+"""The context by which etcd marks the vote request of a leadership transfer."""
 _BOOTSTRAP_TERM = 1
 """The term of the entries, one for each member, with which a new cluster begins. It has no
 leader."""
@@ -176,6 +177,7 @@ class EtcdRecorder:
             counts.servers += is_first
             counts.restarts += not is_first
             server.process = process
+            # Lives are numbered across all servers, in the order of their starts.
             server.life = counts.servers + counts.restarts
             joins = is_first and self._first is not None and member_id not in self._first.voters
             running = is_first and process.was_running

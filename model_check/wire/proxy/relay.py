@@ -113,6 +113,7 @@ class _Connection:
         self._recorder = recorder
         self._warn = warn
         self._tap: ConnectionTap | None = ConnectionTap()
+        """Decodes the bytes; None once that has failed, after which they are only relayed."""
         # A connection belongs to the processes that ran when it was opened.
         self._processes = {peer: peer.process for peer in members}
         self._callee = member.process
