@@ -10,6 +10,10 @@ handlers. The adapter then reports the first step, and each further one on the e
 
 A crash interrupts a write only if the server has already sent a message that depends on this write,
 or by the fault ``reordered_writes``.
+
+A *job* is unfinished work of the server, mostly a write in an executor. The ``traits`` are what a
+run without faults has shown about this Raft. A reported state lists the events that only wait for
+their turn as ``due``, and those that would have an effect now as ``offered``.
 """
 
 from __future__ import annotations
@@ -67,7 +71,8 @@ class AsyncioAdapter(Declarations):
         super().__init__(setup, node)
         self._machine = Machine(setup, node, threshold=threshold, choices=choices)
         self._history: election_timer.History | None = ()
-        """The events so far, while they are few."""
+        """The events so far, which `election_timer` repeats on a copy of the server. None once they
+        are too many, or include one that it cannot repeat."""
         self._digest = blake2b(digest_size=12)
         self._is_repeating = False
         self._before_kill: Snapshot | None = None
@@ -82,6 +87,7 @@ class AsyncioAdapter(Declarations):
         self._stored: Snapshot | None = self._process.state
         """The state before the unfinished jobs; None once one of them has finished."""
         self._promised: Snapshot | None = None
+        """The state that a message has declared durable, although its write is unfinished."""
         self._clients = ClientReports(self._process)
         self._lease = Lease(self._process) if self._setup.traits.clients.has_lease else None
         self._answers: list[Json] = []
@@ -119,6 +125,8 @@ class AsyncioAdapter(Declarations):
         )
         messages = self._run(deliver, source, payload)
         arrived = process.outbox.messages.arriving
+        # Whether the message has reset the election timer takes a costly experiment. So it is made
+        # only for a request that an idle follower handles at once, early in a run.
         is_request = arrived and arrived.kind in REQUESTS and not self._setup.traits.polled
         is_early = process.state.current_term <= election_timer.LAST_TERM
         if history is not None and is_idle and is_request and is_early:
@@ -133,6 +141,8 @@ class AsyncioAdapter(Declarations):
         power: PowerLoss = PowerLoss.WRITES,
         damaged: Damage | None = None,
     ) -> list[Json]:
+        # ``kept`` is None for a kill, which loses no write. Otherwise it selects the unsynced
+        # changes that survive the power loss, and 0 keeps none.
         is_in_write = self._process.loop.jobs or self._process.has_stopped
         self._before_kill = self._stored if is_in_write and kept is None else None
         notes = self._machine.restart(kept=kept, power=power, damage=damaged)
@@ -228,6 +238,7 @@ class AsyncioAdapter(Declarations):
     def _finish_job(self, event: Callable[..., None], name: str, position: int) -> list[Json]:
         self._stored = self._promised = None
         is_next = not (self._process.steps.finished or self._process.has_stopped)
+        # The note names the job only if this event shows its step, and no earlier step waits.
         jobs = self._process.loop.jobs[position:][:1] if is_next else []
         messages = self._run(event, position)
         self._step.notes = [*(f"{name}: {job}" for job in jobs), *self._step.notes]
@@ -281,6 +292,7 @@ class AsyncioAdapter(Declarations):
             self._lease.mark_sent()
         if jobs != process.loop.jobs[: len(jobs)]:  # a sleep also ends when time passes
             self._stored = self._promised = None
+        # An event that ran none of the Raft's code leaves the fingerprint as it is.
         if process.loop.callbacks > callbacks:
             self._record(event.__name__, *args)
             history = self._history
@@ -322,6 +334,7 @@ class AsyncioAdapter(Declarations):
         messages = [each for each in step.messages if not each.is_lost]
         if stored and any(_promises(each, stored, step.after) for each in messages):
             self._promised = step.after
+        # The server now vouches for what the killed process wrote, so a power loss may take that.
         if (old := self._before_kill) and any(_promises(it, old, step.after) for it in messages):
             self._machine.files.unsynced.relies_on_inherited = True
         if self._is_repeating:
@@ -380,6 +393,7 @@ class AsyncioAdapter(Declarations):
             DEAD_CONNECTIONS: not streams.is_silent and streams.dialed(),
             LONG_WAIT: process.loop.wall_clock_lag() or streams.stuck(),
         }
+        # Any number that varies during a run, and is the same when the run is repeated, will do.
         turn = process.state.last_index + process.state.current_term
         events = (each for each in self._offers.values() if matters[each["name"]])
         return [_listed(each, turn % (each.get("max", 0) + 1)) for each in events]

@@ -44,7 +44,9 @@ from raft_ref.aio.trial import (
 )
 
 _LONGEST_TIMEOUT = 1000.0
+"""In seconds of virtual time."""
 _WIDEST_SPREAD = 30
+"""The factor by which one server's election timeout may exceed another's."""
 _OF_CLIENTS = "propose", "client_write", "client_read", "client_delete", "client_compare_and_set"
 
 
@@ -56,7 +58,10 @@ def calibrate(setup: Setup) -> None:
     """
     check_faults(setup.server_type)
     check_switches(setup.server_type)
+    # A phase may find a file or variable that the servers must not share. Its results are then
+    # suspect, and the trial begins again. -1 forces a new trial.
     isolated = -1
+    # Tracing finds denied calls that the Raft catches. It is slow, so each phase has it only once.
     traced = set[object]([_try_clients])  # `_commit` has shown a write
     while isolated < _isolated():  # again if a server may have seen data that is not its own
         isolated = _isolated()
@@ -70,7 +75,7 @@ def calibrate(setup: Setup) -> None:
                     setup.is_traced = phase not in traced
                     phase(setup)
                     traced.add(phase)
-        except NewTrait:
+        except NewTrait:  # it changes how servers start or are read, so begin again
             isolated = -1
         except Unsupported:
             if isolated == _isolated():
@@ -122,6 +127,8 @@ def _measure_timeouts(setup: Setup) -> None:
         node = min(times)
         with spare_machine(setup, node) as machine:
             punctual = machine.run(_time_to_election, _LONGEST_TIMEOUT)
+        # Those times had late timers, and this one has punctual ones. If they agree within a
+        # quarter, the Raft reads a clock. Otherwise it counts its wake-ups.
         punctual = traits.election_timeout if punctual is None else punctual
         traits.reads_clock = times[node] <= 1.25 * punctual
         traits.election_timeout = max(min(punctual, *times.values()), 0.01)
@@ -143,6 +150,7 @@ def _measure_timeouts(setup: Setup) -> None:
                     f"{_where_it_waits(processes[0])}"
                 )
         traits.election_timeout = min(filter(None, waits), default=traits.election_timeout)
+    # A longer sleep is a timer. A shorter one may stand for work, such as a slow write.
     traits.sleeps.longest = traits.election_timeout / 3
 
 
@@ -178,6 +186,8 @@ def _first_elections(setup: Setup) -> dict[int, float]:
             refusals.append(error)
         finally:
             Files.read = None
+    # Some server never campaigned, and may wait for peers that connect without sending anything.
+    # Try again, and accept those connections at the start.
     if len(times) < len(setup.nodes) and traits.silent - traits.accepted_early:
         traits.accepted_early |= traits.silent
         raise NewTrait
@@ -194,8 +204,10 @@ def _time_to_election(process: Process, limit: float) -> float | None:
     sleeps.begun = []
     for _ in timers.ticks(process, limit):
         if process.state is idle:
+            # A sleep that begins while nothing happens belongs to a timer, not to a handler.
             sleeps.of_timers.update(site for site, _ in sleeps.begun)
         sleeps.begun.clear()
+        # Jobs at a tick that did not bring the election are periodic, such as a regular flush.
         process.traits.has_periodic_jobs |= writing_ticks > 0
         writing_ticks += bool(process.loop.jobs)
         process.finish_jobs()
@@ -253,6 +265,7 @@ def _commit(cluster: dict[int, Machine], leader: Machine) -> None:
         if not any(each.kind == APPEND for each in leader.process.sent):
             refuse_unreadable(leader.process, APPEND)
         exchange(cluster, leader)
+        # Propose one command. The later rounds of heartbeats spread its commit.
         if number == 0 and leader.setup.traits.shows_log:
             try:
                 leader.run(Process.propose, "v1")
@@ -279,6 +292,7 @@ def _correct_commit_offset(leader: Snapshot, setup: Setup) -> None:
 
 
 def _crash_after_a_command(leader: Machine) -> None:
+    """Restart the leader, to learn whether, when and where the Raft stores its state."""
     traits = leader.setup.traits
     server = leader.process.server
     if traits.stores and traits.shows_log and server.restarts is not False:

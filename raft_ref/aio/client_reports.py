@@ -94,6 +94,7 @@ class ClientReports:
 
     def take_answers(self) -> list[Json]:
         """The answers to writes that can be reported now."""
+        # These are the steps that the checker has yet to see.
         if self._process.steps.finished:
             return []
         answers, self._clients.answers = self._clients.answers, []
@@ -123,6 +124,7 @@ class ClientReports:
                 self._contents = contents
         # A state machine may drop a retry after the callback that has reported it.
         effects = "contents" if defines(self._server, "applied_state") else "applied"
+        # Name the fields by which the checker may conclude that a write has taken effect twice.
         once = [each for each in ("reads", "failed", effects) if each in report]
         may_repeat = self._server.at_least_once or self._process.outbox.follows_duplicate
         return report | {"exactly_once": once} if once and not may_repeat else report

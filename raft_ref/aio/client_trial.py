@@ -2,6 +2,10 @@
 
 It also stops a class that misreads its Raft, whose findings would be false. Two writes are tried,
 so that a bug which concerns only the first entry is left to the check.
+
+*Spare* servers are thrown away afterwards. A *lease* lets a leader answer reads without asking its
+followers. It is safe if those are *loyal*, and elect nobody else meanwhile, or if a new leader
+waits until it has ended. The numbers passed to the reads only tell them apart.
 """
 
 from __future__ import annotations
@@ -99,6 +103,7 @@ class _Trial:
         before = [each.run(_shown) for each in machines]
         for machine in self._followers:
             self._event(machine, client_events.short_wait)
+        # Each is a pair: the state machine's contents, and the commands reported as applied.
         shown = [each.run(_shown) for each in machines]
         # A sole server applies during its heartbeats, so nothing shows whether it has to wait.
         is_alike = all(each == before[0] for each in before)
@@ -162,6 +167,7 @@ class _Trial:
         for number in range(_MOST_HEARTBEATS):
             self._event(new, Process.propose, f"v{10 + number}")
             if any(each["outcome"] == "committed" for each in process.clients.answers):
+                # A first commit that comes this late has waited for the old lease.
                 if process.loop.now - campaigned > process.traits.election_timeout / 2:
                     self._traits.takeover = process.loop.now - heard
                 else:
@@ -194,6 +200,7 @@ class _Trial:
 
 
 def _outlast_any_lease(process: Process) -> None:
+    """Let so much time pass at once that a leader with a lease must ask its followers again."""
     process.loop.advance(process.loop.now + _LONGEST_LEASE * process.traits.election_timeout)
     process.settle(on_timer=True)
 

@@ -3,6 +3,9 @@
 A command such as ``v3`` is also the value that it writes. Most commands write one key, which all
 reads ask for. The others keep a key of their own, so that a snapshot which loses them is noticed.
 The checker judges the results, in `spec.properties.key_value`.
+
+The ``traits`` are what a run before the check has shown about this Raft. A *lease* lets a leader
+answer a read without asking its followers.
 """
 
 from __future__ import annotations
@@ -92,6 +95,7 @@ class Clients:
         if size and compares(self._server, self._all_traits):  # an expected value has no padding
             return {"key": f"k{number}"}
         shows_keys = defines(self._server, "applied_state") and not self._traits.lists_commands
+        # Every third command (v2, v5, v8, ...) gets its own key, if the state machine shows keys.
         if number % 3 != 2 or not shows_keys or size:
             return {"key": SHARED_KEY}
         # v5 deletes what v2 has written, v14 what v11 has, and so on. The key names the deletion.
@@ -112,6 +116,7 @@ class Clients:
             arguments = [effect["key"], effect["expected"], value]
         self.writing += 1
         end = partial(self._end_write, name, command)
+        # Only a large command has padding, and so differs from its value.
         self._call(name, arguments, end, may_assert=value != command)
 
     def _end_write(self, name: str, command: str, result: object, error: Exception | None) -> None:
@@ -168,6 +173,7 @@ class Clients:
         leads = self._process.state.role == "leader"
 
         def done(result: object, error: Exception | None) -> None:
+            # A KeyError for the key itself only says that it has no value.
             if name == "client_read" and isinstance(error, KeyError) and [*error.args] == arguments:
                 error = None
             is_precondition = isinstance(error, AssertionError) and (may_assert or not leads)
@@ -204,6 +210,7 @@ class Clients:
             (key.decode("latin-1") if type(key) is bytes else key, state[key]) for key in state
         )
         found = {key: commands_in(it) for key, it in named if _KEY.fullmatch(str(key))}
+        # Several commands under the shared key: a write appends to the value, and replaces nothing.
         if self._all_traits.is_learning and len({*found.get(SHARED_KEY, ())}) > 1:
             self._traits.lists_commands = self._traits.appends_to_key = True
         if self._traits.lists_commands:

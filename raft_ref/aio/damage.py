@@ -58,6 +58,7 @@ def spoil(root: str, state: Snapshot, damage: Damage, stores: Collection[str]) -
     commands = [each["command"] for each in state.log]
     kind = _SNAPSHOT if damage.is_snapshot else _LOG
 
+    # The best file shows commands, then has a fitting name, then shows the most, then is largest.
     def preference(path: str) -> tuple[object, ...]:
         shown = 0 if damage.is_snapshot else sum(bool(_find(it, files[path])) for it in commands)
         return bool(shown), _rank(path, root, kind), shown, len(files[path]), path
@@ -66,6 +67,7 @@ def spoil(root: str, state: Snapshot, damage: Damage, stores: Collection[str]) -
         return None
     data = files[path]
     if damage.is_snapshot:
+        # Two thirds into the file is likely to be past any header, and before any trailer.
         offsets = _end_of_payload(record_end=len(data) * 2 // 3)
     else:
         offsets = _within_entry(data, commands, number=damage.index - state.snapshot_index)

@@ -4,6 +4,10 @@ Besides Raft's own events, an adapter may declare *custom events*, such as "a ca
 thread is preempted". They are defined here. `Declarations`, the base class of `AsyncioAdapter`,
 offers only those that matter to this Raft: one without threads gets no preemption. It decides by
 the user's settings, and by the `Traits` that `calibration` has observed.
+
+In a declaration, ``like`` names the standard event that it is a variant of, ``max`` is its largest
+argument, and ``weight`` says how often a random run chooses it. A ``listed_only`` event happens
+only where a server's state lists it. One that ``arms`` has its effect in a later event.
 """
 
 from __future__ import annotations
@@ -152,6 +156,7 @@ class Declarations(AdapterServer):
     def _loses_power(self) -> bool:
         is_wanted = self._setup.server_type.power_loss and self.provides("restart")
         storage = self._setup.traits.storage
+        # If the Raft may sync where the kit cannot see it, a loss could take durable data.
         return is_wanted and (storage.needs_syncs or storage.syncs_keys) and not storage.unseen
 
     def features(self) -> list[str]:
@@ -229,6 +234,8 @@ def _left_out_of_switches(setup: Setup) -> Iterator[str]:
 
 
 def _quick_share(setup: Setup) -> float:
+    """The share of the usual random steps that ``--depth quick`` takes. It is larger for a Raft
+    with parts whose bugs show late in a run."""
     if (share := setup.server_type.quick_share) is not None:
         return share
     server = setup.server_type

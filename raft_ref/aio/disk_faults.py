@@ -2,6 +2,10 @@
 
 They are the reserved events of ``spec/formats/adapter_disk_faults.md``. Files get them in
 `sandbox.file_faults`, and a store in memory by `Server.try_write` and its like.
+
+Most such events *arm* a fault, which then hits a later call of the storage. Their number says how
+many calls *pass* before it. The *trial* is a run without faults before the check, in which the
+Raft's calls were counted.
 """
 
 from __future__ import annotations
@@ -97,6 +101,7 @@ class DiskFaults(FailingDisk):
         self.faults = faults
         self.traits = traits
         self._files = files
+        # Only a fixed minority of the servers gets damaged records, or no Raft could be safe.
         self.is_in_minority = is_in_minority
         self.records: dict[str, bytes] = {}
         """By path, the last append to a file."""
@@ -107,6 +112,7 @@ class DiskFaults(FailingDisk):
         self._unsynced_keys: dict[Any, tuple[Any, str, int]] = {}
         """For each such key of `Server.disk`: its durable value, its writer, and the change."""
         self._dropped_keys: set[Any] = set()
+        """The keys whose change a failed sync has dropped. A later sync does not store it."""
 
     # --- events ----------------------------------------------------------------------------------
 
@@ -119,6 +125,7 @@ class DiskFaults(FailingDisk):
         of_fault: dict[str, list[Json]] = {
             "reordered_writes": [
                 {"name": CRASH_IN_WRITE, "arms": True, "max": changes} | number,
+                # Each bit of the number says whether one unsynced change survives.
                 {"name": REORDER_WRITES, "like": "restart", "max": 2**CHOICE_BITS - 2} | number,
             ],
             "reordered_completions": [
@@ -130,6 +137,7 @@ class DiskFaults(FailingDisk):
         events = super().events()
         for each in (it for it in events if "max" in it):
             call = each["name"].removeprefix("raft.").removesuffix("_error")
+            # For a write or sync, the number is 3 * passing calls + the effect (see `attempt`).
             each["max"] = passing[call] if call == "read" else 3 * passing[call] + 2
         own = (each for fault in FAULTS if fault in self.faults for each in of_fault.get(fault, ()))
         return events + [each | {"description": "a fault of the disk"} for each in own]
@@ -198,6 +206,7 @@ class DiskFaults(FailingDisk):
             return effect()
         self.counts["errors"] += 1
         instead(outcome)
+        # A lasting or partial failure of a write looks like a full disk.
         is_full = name in ("write", "open") and call == "write" and (is_lasting or outcome == 2)
         code = errno.ENOSPC if is_full else errno.EIO
         effect_text = ", although it has taken effect" * (outcome == 1)

@@ -30,6 +30,7 @@ LONGEST_HISTORY = 2
 LAST_TERM = 2
 """Nor are they measured in later terms, whose many different messages would defeat the cache."""
 _SAMPLES = 20
+# The longest wait for a campaign, in election timeouts.
 _PATIENCE = 10
 
 
@@ -80,6 +81,7 @@ def is_reset(setup: Setup, node: int, history: History, source: int, payload: st
             return None
         _, campaign_time = _next_campaign(process)
         delay = campaign_time - time
+        # A clear delay is a reset, and one within rounding is none. Anything between is unclear.
         if delay > setup.traits.election_timeout / 3:
             return True
         return False if delay < 10 * INSTANT else None

@@ -123,6 +123,7 @@ def trace_denials(frame: FrameType, event: str, argument: Any) -> Any:
         return None if is_ours(frame.f_code.co_filename) else trace_denials
     if event == "exception":
         _, error, trace = argument
+        # No deeper frame: this line has raised it, or code in C that it has called.
         if trace and not trace.tb_next:
             if isinstance(error, AttributeError) and is_installed(frame.f_code.co_filename):
                 return trace_denials  # libraries test for features in this way

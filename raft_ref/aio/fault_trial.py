@@ -29,13 +29,15 @@ _NO_SNAPSHOTS = 1000
 _SIZES_IN_DATAGRAMS = 2
 _BISECTIONS = 12
 _MOST_CHUNKS = 8
-"""With more for each large command, a snapshot could outlast a healing phase."""
+"""With more for each large command, a snapshot could outlast the fault-free end of a run, in
+which every follower must catch up."""
 
 
 def try_faults(setup: Setup) -> None:
     """Fill in the traits for large commands, dead connections and clocks that drift."""
     server = setup.server_type
     traits = setup.traits
+    # No server ever starts an election, so there is nothing to try.
     if traits.why_idle:
         return
     if traits.replies_on_connection and not traits.accepted_early:  # else it has no call to time
@@ -48,6 +50,7 @@ def try_faults(setup: Setup) -> None:
             break
         traits.large_sizes -= 1
         traits.why_no_larger = "a snapshot would have too many chunks"
+    # Drift matters only to a lease that relies on followers which elect nobody else meanwhile.
     if server.clock_drift and traits.clients.has_lease and not traits.clients.disloyal_voter:
         with suppress(Exception):
             traits.clients.loyalty = _loyalty(_copy(setup))
@@ -139,6 +142,8 @@ def _has_many_chunks(setup: Setup, size: int) -> bool:
         assert leader is not None
         lagging = next(each for each in cluster.values() if each is not leader)
         majority = {node: each for node, each in cluster.items() if each is not lagging}
+        # One large command among small ones (length 0), so that the leader compacts it. Only v1 may
+        # write the shared key (see `Clients.effect`), or its large value would be replaced.
         for command, length in ("v2", 0), ("v5", 0), ("v1", size), ("v8", 0), ("v11", 0):
             leader.run(Process.propose, command, length)
             for event in timers.request_timeout, timers.heartbeat_timeout:
@@ -153,6 +158,7 @@ def _has_many_chunks(setup: Setup, size: int) -> bool:
                 break
             leader.run(timers.heartbeat_timeout)
             chunks += (each for each in exchange(cluster, leader) if each.kind == SNAPSHOT)
+    # Messages that are as large as the command are repeated snapshots, not chunks.
     return len(chunks) > _MOST_CHUNKS and all(len(each.payload()) < size for each in chunks)
 
 
@@ -168,6 +174,7 @@ def _loyalty(setup: Setup) -> float:
 
 
 def _votes_after(setup: Setup, seconds: float) -> bool:
+    """Whether a follower grants another its vote, this long after the leader's heartbeat."""
     with spare_cluster(setup) as cluster:
         leader = elect(cluster)
         assert leader is not None

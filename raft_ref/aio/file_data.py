@@ -54,6 +54,7 @@ class File:
         """Return ``content`` without the `dropped` bytes. These leave old bytes, or a hole."""
         if not self.dropped or self.synced is None:
             return content
+        # Bytes beyond the least size were truncated, and do not come back.
         old = self.synced[: self.shortest]
         data = bytearray(content)
         while len(data) > len(old) and len(data) - 1 in self.dropped:

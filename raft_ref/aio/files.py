@@ -109,6 +109,7 @@ class Files:
         if real in self._written or real.startswith(self._removed):
             return private + slash
         if not writes:
+            # Read the real file only if it exists, and no server has a version of its own.
             is_own = real in self.hidden or os.path.lexists(private) or not os.path.lexists(real)
             if not is_own and self.read is not None:
                 self.read[real] = None
@@ -118,6 +119,7 @@ class Files:
         if os.path.isfile(real) and self is not self.initial:
             self.hidden.add(real)
         directory = real
+        # Mirror only the directories that really exist, so that a missing one is still an error.
         while not os.path.isdir(directory):
             directory = os.path.dirname(directory)
         os.makedirs(self.root + directory, exist_ok=True)
@@ -145,6 +147,7 @@ class Files:
         for handle in [*self.handles]:
             with suppress(OSError, ValueError), open(os.devnull, "r+b") as nowhere:
                 fcntl.flock(handle, fcntl.LOCK_UN)  # a mapping or a duplicate would keep the lock
+                # Closing flushes the buffer, which must not reach the file.
                 os.dup2(nowhere.fileno(), handle.fileno())
                 handle.close()
         while self.descriptors:

@@ -269,6 +269,7 @@ class VirtualLoop(_AbstractLoop):  # type: ignore[misc]
 
     def started_jobs(self) -> list[int]:
         """The positions of the `jobs` that have a worker, and so can finish next."""
+        # An event can name only the positions 0 to 7. An executor of unknown size has 4 workers.
         executors = [job.executor for job in self.jobs[:8]]
         return [
             position
@@ -302,6 +303,7 @@ class VirtualLoop(_AbstractLoop):  # type: ignore[misc]
         """Since the last call: the exceptions of callbacks, and the tasks and jobs with unread
         exceptions."""
         errors, self.errors = self.errors, []
+        # asyncio sets `_log_traceback` on a future until its exception is read.
         failed = [each for each in (*self.tasks, *self._finished_jobs) if each._log_traceback]
         self.tasks = [task for task in self.tasks if not task.done()]
         self._finished_jobs = []
@@ -320,6 +322,8 @@ class VirtualLoop(_AbstractLoop):  # type: ignore[misc]
     def call_later(self, delay: float, *args: Any, context: Any = None) -> asyncio.TimerHandle:
         timer = self.call_at(self.now + delay, *args, context=context)
         sleeps = self._sleeps
+        # A short sleep in a handler stands for work, such as a slow write, and becomes a job. Look
+        # at the caller only if the Raft has such sleeps, or while they are being recorded.
         if sleeps.of_handlers or sleeps.begun is not None:
             frame = sys._getframe(1)
             if caller := frame.f_back if frame.f_code is _SLEEP else None:

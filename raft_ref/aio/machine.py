@@ -5,6 +5,9 @@ server is a new `Process`. `adapter` causes an event by passing a function, such
 `Machine.run`. `Machine.restart` crashes the process, may take unsynced data, and starts another.
 
 `spare_machine` provides a server for an experiment, which is no part of the checked cluster.
+
+The ``traits`` are what such experiments, the *trial*, have shown about the Raft before the check.
+They change only while ``is_learning``. A *job* is unfinished work, mostly a write in an executor.
 """
 
 from __future__ import annotations
@@ -71,6 +74,7 @@ class Machine:
         self._threshold = threshold
         self.files = Files()
         self._tokens = Counter[str]()
+        """The counters that outlast a restart, such as those that name calls and connections."""
         self._starts = 0
         self._wall_clock = WallClock()
         self._choices = choices
@@ -106,6 +110,7 @@ class Machine:
         process = self.process
         process.sent = []
         process.outbox.messages.arriving = None
+        # The Raft's random numbers depend only on this server's past, so that runs repeat.
         reseed(f"{self._seed} {self.node} {self._starts} {process.loop.callbacks}")
         result: Any = None
         with process.entered(), process.stopping or nullcontext():
@@ -126,6 +131,7 @@ class Machine:
         return cast("_Result", result)
 
     def _waits_for_storage(self, event: object) -> bool:
+        """Whether the Raft stores the event's changes on a timer, for which time must pass."""
         traits = self.process.traits
         if traits.stores_commands_late and event is Process.propose:
             return True
@@ -143,6 +149,7 @@ class Machine:
         ``kept`` is None for a kill. Otherwise `lose` applies it to the losses of ``power``.
         """
         process = self.process
+        # A server that has stopped after a disk fault keeps the disk as it was at that moment.
         disk = process.stopping.disk if process.stopping else None
         disk = copy_of_disk(process.server) if disk is None else disk
         notes = [f"{job.caller}: {_UNFINISHED}" for job in process.loop.jobs]
@@ -210,6 +217,7 @@ def deliver(process: Process, source: int, payload: str) -> None:
     message = Message.parse(source, payload)
     before = process.state
     process.deliver(message)
+    # A Raft that only queues such a message, and polls its queue, needs a little time to act.
     is_polled = message.kind in process.traits.polled and process.outbox.messages.arriving
     is_unanswered = process.state is before or message in process.outbox.messages.unanswered
     if is_polled and is_unanswered and not process.sent and not process.loop.jobs:

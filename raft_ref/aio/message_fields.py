@@ -62,6 +62,7 @@ class Content:
         self._states = states
         self.fields: Json = {}
         self.label = ""
+        """The names of its types and method, normalized and joined by spaces."""
         self.unknown: set[type] = set()
         """The types of the values whose meaning is not known."""
         self.names: list[str] = []
@@ -71,7 +72,8 @@ class Content:
         self._numbers: dict[str, int] = {}
         """The integers among them, by their names."""
         self._ranks: dict[str, int] = {}
-        self._collect(body, 6)
+        """For each field, how unusual its name was. The lowest rank wins, and 0 is the best."""
+        self._collect(body, depth=6)
         for name in "last", "prev":  # such a name is an index only beside its term
             if name in self.fields and f"{name}_log_term" in self.fields:
                 self.fields.setdefault(f"{name}_log_index", self.fields[name])
@@ -117,6 +119,7 @@ class Content:
                 self._collect_field("type", each, depth - 1)
 
     def _collect_field(self, name: str, value: Any, depth: int) -> None:
+        # The meaning is the field of Figure 2, "tag" for a request's id, or empty if unknown.
         meaning, rank = usual_role(name)
         if name in _SNAPSHOT_FIELDS:
             is_only_data = self._collect_snapshot(value)
@@ -239,6 +242,7 @@ class Content:
 
     def is_reply(self) -> bool:
         """Whether it is a reply. One class may have the fields of all messages."""
+        # With the fields of a request, a verdict may be only a default, so the label decides.
         if self.has("prev_log_term", "last_log_term") and re.search("vote|append", self.label):
             return _IS_REPLY.search(self.label) is not None
         return self.has("success", "vote_granted") or _IS_REPLY.search(self.label) is not None

@@ -7,6 +7,11 @@ fields that `message_fields` finds in it.
 Real messages often say less than the paper's. A reply may have only a term and a flag, so the
 reader remembers the requests that the server has received, and pairs the reply with one. Fields
 that a simplified Raft leaves out are filled in from the server's state.
+
+The *family* of a message is the kind of request that it is or answers. Its *channel* is the
+connection or call that carries it, if any; a reply on its request's channel is *direct*. The
+``traits`` come from a *trial* before the check, during which ``is_learning`` holds. Their
+``offsets`` convert the Raft's indexes to ones that begin at 1.
 """
 
 from __future__ import annotations
@@ -92,6 +97,7 @@ class MessageReader:
             return Message(to, SNAPSHOT, self._snapshot(content), tag)
         is_reply = content.is_reply() or self._is_bare_reply(to, content, family)
         family = family if family or is_reply else self._family_by_role(to, content, channel)
+        # A message of no known family may still be a reply, if a request waits for one.
         if is_reply or family is None or isinstance(body, bool):
             request = self._request(to, content, channel)
             is_direct = bool(request and channel is not None and request.channel == channel)
@@ -148,10 +154,13 @@ class MessageReader:
         tag = content.fields.get("tag")
         requests = [each for each in self.unanswered if each.peer == peer]
         direct = [each for each in requests if channel is not None and each.channel == channel]
+        # A call's channel is its request. There, and if the Raft always replies on the request's
+        # connection, no other request can be meant.
         if direct or isinstance(channel, Message) or self._traits.replies_on_connection:
             requests = direct
         elif family:
             requests = [each for each in requests if _is_of(each, family, content.label)]
+        # Prefer the same tag (a request id), then the arriving request, then the same term.
         return min(
             requests,
             key=lambda each: (
@@ -163,6 +172,8 @@ class MessageReader:
         )
 
     def _index(self, content: Content, name: str, *similar: str) -> int:
+        """The field ``name`` as an index from 1; 0 if it is missing. While its own offset is
+        unknown, that of a ``similar`` field serves."""
         if (index := content.fields.get(name)) is None:
             return 0
         return max(0, int(index + first(self._traits.offsets, (name, *similar), 0)))
@@ -178,6 +189,7 @@ class MessageReader:
         if content.has("last_log_index"):
             self._traits.learn_offset("last_log_index", state.last_index - fields["last_log_index"])
         index, term = self._index(content, "last_log_index"), fields["term"]
+        # A pre-vote may carry the current term or the next. The checker expects the next.
         if content.family() == PRE_VOTE:
             self._traits.learn_offset("pre_vote", state.current_term + 1 - term)
             term += self._traits.offsets.get("pre_vote", 0)
@@ -191,11 +203,12 @@ class MessageReader:
         if "entries" not in fields and self._traits.hides_entries:
             entries = self._hidden_entries(content)
             fields.setdefault("leader_commit", None)
+        # An unexplained number could be a missing field under another name, so then add none.
         if entries and content.unknown.isdisjoint({int, float}):
             self._complete_append(fields, entries)
         if entries:
             content.require(APPEND, "prev_log_index", "prev_log_term", "leader_commit")
-        if self._traits.is_learning:
+        if self._traits.is_learning:  # the leader's state shows what each index must mean
             state = self._states.read()
             learn = self._traits.learn_offset
             if entries and content.has("leader_commit"):  # a heartbeat may have only a default
@@ -293,6 +306,7 @@ class MessageReader:
         if not content.has(*names) and not is_heartbeat:
             content.require(f"{family}Reply", names[0])
         code = first(fields, names)
+        # The verdict may be a status code. Learn which one goes with a state that has agreed.
         if self._traits.is_learning and request and self._has_agreed(request):
             is_number = isinstance(code, int) and type(code) is not bool
             self._traits.agreeing_codes |= {(family, int(code))} if is_number else set()
@@ -317,6 +331,7 @@ class MessageReader:
         """Whether a reply's ``verdict`` is a yes. The trial shows which number stands for that."""
         kind = VOTE if family == PRE_VOTE else family
         codes = {code for of, code in self._traits.agreeing_codes if of == kind}
+        # Several codes without a 0 are rather counts or indexes, whose truth value serves.
         is_coded = type(verdict) is not bool and (len(codes) == 1 or 0 in codes)
         return verdict in codes if is_coded else bool(verdict)
 

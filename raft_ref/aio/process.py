@@ -7,6 +7,11 @@ patched clock and file functions use this server's.
 `machine` causes an event, such as `Process.deliver`. `Process.settle` then runs callbacks until
 every task waits. After each callback, the Raft's state is read. Its changes and the messages sent
 go to a `StepRecorder`, which groups them into the *steps* on which the checker tests the rules.
+
+``traits`` are what a *trial*, a run without faults before the check, has shown about this Raft;
+``traits.is_learning`` holds during that trial. A *job* is work whose end the checker chooses,
+mostly a call of an executor that writes. ``faults`` and ``stopping`` are None unless the user has
+turned on disk faults.
 """
 
 from __future__ import annotations
@@ -151,6 +156,7 @@ class Process:
         """Run until the server has a state, and listens if it ever does. ``before`` is its state
         before the crash."""
         self._before = before
+        # A Raft without a votedFor has its vote inferred, and that must survive the crash.
         if self.traits.lacks_vote and before.voted_for:
             self.outbox.states.cast_vote = before.current_term, before.voted_for
         main = self._uncaught.main = self.loop.create_task(self._call(self.server.start))
@@ -183,6 +189,8 @@ class Process:
         return f". start() still waits at {place(frames[-1])}: `{source_line(frames[-1])}`{advice}"
 
     def _warms_up(self) -> bool:
+        """Whether the start goes on: the server has sent nothing, and has a timer within the time
+        in which it answers nothing yet. That time stays below an election timeout."""
         timer = self.loop.next_timer()
         duration = self.traits.warm_up
         is_behind = self.state.current_term < self._before.current_term
@@ -198,6 +206,7 @@ class Process:
         has_campaigned = state.term_and_vote == (before.current_term + 1, self.member.id)
         abstains = state.term_and_vote == (before.current_term, self.member.id)
         if has_campaigned and state.role != "follower":
+            # Reconstruct the follower that the server was before that election.
             kept = before if state.snapshot_index > before.last_index else state
             first = before.with_log(kept.between(0, before.last_index), kept.base)
             first = first._replace(role="follower", commit_index=kept.snapshot_index)
@@ -226,6 +235,8 @@ class Process:
             self._watch_log()
 
         def done(_: object, error: Exception | None) -> None:
+            # A Raft may assert that it leads, or that a command is small. But a ValueError in the
+            # trial means that it does not take the checker's commands at all.
             is_precondition = isinstance(error, AssertionError) and (size or not leads)
             is_rejected = isinstance(error, ValueError) and self.traits.is_learning
             if error and size:
@@ -234,6 +245,7 @@ class Process:
                 raise error
 
         value = command.ljust(size, ".")
+        # There is an effect, the key to write, if the user's class has `client_write`.
         if effect := self.clients.effect(command, size, expected):
             self.clients.write(command, value, effect)
         else:
@@ -332,8 +344,10 @@ class Process:
             self.steps.open.notes = [*dict.fromkeys(self.steps.open.notes + notes)]
 
     def _notes_on_swallowed(self) -> list[str]:
+        """Notes on exceptions that the Raft has caught and hidden; see `Swallowed.check`."""
         request = self._request
         traits = self.traits
+        # A reply is due if the trial got one at once to this kind, and no job can still send it.
         is_due = request and request.kind in traits.answered - traits.polled and not self.loop.jobs
         is_unanswered = bool(is_due) and not any(each.request for each in self.sent)
         is_exempt = not request or traits.is_learning or (self.faults and self.faults.is_faulty)
@@ -361,6 +375,7 @@ class Process:
         """Let the executors finish all their work."""
         traits = self.traits
         start = self.loop.now
+        # The trial makes jobs of the sleeps in handlers. If those never end, they were timers.
         tries_sleeps = traits.is_learning and traits.sleeps.of_handlers
         for _ in range(_MOST_JOBS):
             self.settle()
@@ -425,6 +440,7 @@ class Process:
     def _on_send(self, message: Message) -> None:
         if self.has_stopped:
             return
+        # The checker's network has no messages from a server to itself.
         if message.peer == self.member.id:
             self.loop.call_soon(self.network.deliver, message)
             return
@@ -454,6 +470,8 @@ class Process:
             if self.has_stopped:
                 raise Stopped
             self._is_writing_at_once |= not had_jobs and self.stopping.hides_write()
+        # A thread that holds a lock (`sections`), or waits for another thread (`blocker`), may have
+        # made half of an update. The rules must not see that state, unless it was sent.
         if isinstance(task, Thread) and self._halfway in (None, task):
             is_amid = (task.sections or task.blocker) and not self.is_whole()
             self._halfway = task if is_amid else None
@@ -461,6 +479,8 @@ class Process:
         if not (self._is_hidden or self._is_writing_at_once) or self._unobserved:
             self._observe(self._read())
         if task:
+            # The `note` says that the state has changed while the task waited, which hints at a
+            # race.
             task.last_seen = self.state
         if (
             note

@@ -31,6 +31,7 @@ def race_note(task: Activity, now: Snapshot) -> str | None:
         return None
     # The stale values are in the code of the Raft, not in that of its transport or storage.
     frames = [each for each in task.frames() if _uses_state(each.f_code)]
+    # A thread has a ``blocker`` while it waits for another, as at a lock.
     if not frames or (getattr(task, "blocker", None) and not any(map(_has_read, frames))):
         return None  # a handler that waits for its first lock holds no old value
     changes = []

@@ -49,6 +49,7 @@ _SLOW_TRIAL = 0.5
 """In processor seconds."""
 _LOADED_FILES = "RAFT_REF_LOADED"
 """The variable that names the file in which raft-ref's probes list the loaded modules."""
+# A setting of which the checker draws one value for each server and run.
 _THRESHOLD: adapter.Json = {
     "option": "raft.snapshot_threshold",
     "name": "snapshot_threshold",
@@ -169,6 +170,7 @@ class _Starter:
 
 
 def _direct_output(path: str | None) -> None:
+    # A file is line-buffered (1), since the process may be killed.
     sys.stdout = wall.outside(open, path or os.devnull, "a", 1 if path else -1, "utf-8")
     logging.disable(logging.NOTSET if path else logging.CRITICAL)
     if loguru := sys.modules.get("loguru"):

@@ -6,6 +6,10 @@ checker wants indexes from 1, servers as numbers, and its own commands, such as 
 `StateReader` converts these, also where they occur in messages.
 
 The state is read after every callback, so unchanged entries are not translated again.
+
+The ``traits`` hold what a run before the check has shown; they change only while ``is_learning``.
+Their ``offsets`` are added to the Raft's indexes and terms. The *base* of a log is the index and
+term just before its first entry.
 """
 
 from __future__ import annotations
@@ -95,6 +99,7 @@ class StateReader:
         if self._traits.is_learning:
             self._traits.shows_log |= log is not None
             self._traits.shows_commit_index |= commit is not None
+        # A flag such as ``has_voted`` names no candidate.
         vote = None if type(vote) is bool else vote
         log = [] if log is None else log
         if type(log) is not list and isinstance(log, Mapping):
@@ -107,6 +112,7 @@ class StateReader:
         raw = _Reading(term, vote, role, [*log], commit, included)
         if raw == self._raw and not thoroughly:
             return self._last
+        # The last translation serves if the log is unchanged, or already equals that translation.
         is_known = self._raw and raw.log == self._raw.log and not thoroughly
         has_our_form = raw.log and not self.term_offset and type(raw.log[0]) is dict
         is_like_ours = has_our_form and raw.log == self._last.log
@@ -147,6 +153,7 @@ class StateReader:
         return [self._entry(each)["command"] for each in entries]
 
     def _inferred_vote(self, term: int, role: Any) -> Any:
+        """The vote of a Raft without a votedFor: as its messages have shown, or a leader's own."""
         vote_term, candidate = self.cast_vote or (None, 0)
         if vote_term == term:
             return self._member.node_id(candidate)
@@ -169,12 +176,14 @@ class StateReader:
         index = 0 if index is None else max(index + self.snapshot_offset(), 0)
         if first_index is None and raw and (fields := fields_of(raw[0])):
             first_index = first({self.name(it): fields[it] for it in fields}, ENTRY_INDEX)
-        if not index:
+        if not index:  # no snapshot yet
             has_sentinel = bool(entries) and entries[0]["term"] <= 0
             traits.has_sentinel |= has_sentinel and traits.is_learning
             if isinstance(first_index, int):
                 traits.learn_offset("entry_index", (not has_sentinel) - first_index)
             return entries[has_sentinel:], NO_BASE
+        # The first entry is a real one with an index, which shows how the log overlaps the
+        # snapshot.
         if isinstance(first_index, int) and entries and entries[0]["term"] > 0:
             first_index += traits.offsets.get("entry_index", self.snapshot_offset())
             traits.begins_at_snapshot |= traits.is_learning and first_index == index > 1
@@ -185,6 +194,7 @@ class StateReader:
             if first_index < index:  # it keeps entries that the snapshot covers
                 return entries[1:], (first_index, entries[0]["term"])
             return entries[first_index == index :], (index, term)
+        # Otherwise the log follows the snapshot, perhaps after one entry that stands for it.
         is_placeholder = traits.has_sentinel or (bool(entries) and entries[0]["term"] <= 0)
         return entries[is_placeholder:], (index, term)
 
@@ -288,6 +298,7 @@ class StateReader:
             else:
                 digits = re.fullmatch(r"(?:[^\d-]\D*)?(\d+)", text)
                 number = int(digits[1]) if digits else 0
+                # A bare number is a server's own if the Raft names servers so, and else a port.
                 is_plain = self._names.get(str(number)) == number
                 found = number if is_plain else self._at(text, number)
             if found is None:
@@ -296,6 +307,7 @@ class StateReader:
         return self._names[text]
 
     def _at(self, host: str, port: int) -> int | None:
+        """The only server with this address, if any. The port 0 means that only the host counts."""
         addresses = {each: self._member.address(each) for each in self._member.servers}
         by_host = {each for each, address in addresses.items() if address[0] == host}
         by_port = {each for each, address in addresses.items() if int(address[1]) == port}

@@ -5,6 +5,10 @@ later events, and one event may release a lock and so run several handlers. So e
 work of one handler, and names the request or timeout that it continues.
 
 Each call of an executor takes a step, so a Raft with many such calls gets less far in each run.
+
+A message *agrees* if it grants a vote or acknowledges entries. ``arriving`` is the message that the
+current event delivers. The role ``pre_candidate`` is that of a server whose election has not yet
+begun.
 """
 
 from __future__ import annotations
@@ -75,6 +79,8 @@ class Step:
         is_deposed = self.raises_term and before.role == "leader"
         is_deposed &= not any(each.kind in LEADER_REQUESTS for each in self.messages)
         leads = after.role == "leader" and not is_deposed
+        # The rules justify an agreement, a vote, new entries or a won election by the state after
+        # the step. So that state must not be replaced by one with another term, vote, log or role.
         has_acted = (
             agrees
             or self.new_vote
@@ -165,6 +171,7 @@ class StepRecorder:
         before, after = step.before, step.after
         answered = [each.request for each in step.messages if each.request and each.agrees]
         refused = [each.request for each in step.messages if not each.agrees]
+        # The candidates, the likeliest first. Only a request of the new term can explain the step.
         waiting = [*self._messages.unanswered, *(each.request for each in following)]
         requests = [
             each
@@ -254,10 +261,13 @@ def _fit(append: Message, step: Step) -> tuple[bool, ...]:
     old, new = step.before, step.after
     if append.kind == SNAPSHOT:
         is_source = append.last_index in (new.snapshot_index, new.commit_index)
+        # Six flags outrank the five of any AppendEntries that fits equally well.
         return (is_source and append.last_index > old.commit_index,) * 6
     start = append.fields["prev_log_index"]
     claimed = min(append.fields["leader_commit"], append.last_index)
     has_same_start = old.between(new.snapshot_index, start) == new.between(0, start)
+    # In the order of their weight: the request passes the consistency check, has caused any change
+    # of the log, reaches its new end, is contained in it, and covers the new commit index.
     return (
         old.holds(start, append.fields["prev_log_term"]),
         old.log == new.log or (has_same_start and not _holds(old, append)),

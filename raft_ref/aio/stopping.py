@@ -78,6 +78,7 @@ class Stopping:
             faults.traits.most_calls |= faults.counts
         if error is None or isinstance(error, Stopped):
             return error is not None
+        # A refusal says that the kit cannot run this Raft, and must end the check.
         is_refusal = isinstance(error, Refused | Unsupported) and not isinstance(error, NotStarted)
         if is_refusal or not faults.is_faulty or not isinstance(error, Exception | SystemExit):
             return False
@@ -125,6 +126,7 @@ class Stopping:
         )
         was_unstored = old.term_and_vote != stored.term_and_vote
         is_undone = forgets_vote and was_unstored and new.current_term >= stored.current_term
+        # The log has left the stored one, and now returns to an earlier version.
         *earlier, old_log, new_log = ((it.log, it.snapshot_index) for it in (*states, old, new))
         is_undone |= earlier[0] != old_log != new_log and new_log in earlier
         # It may also load its state again, which is like a restart.
@@ -148,6 +150,7 @@ class Stopping:
         """Return the protocol's ``state`` with the faults and the stop."""
         process = self._process
         faults = self._faults
+        # The events that only wait for their turn are ``due``. The ``offered`` ones are optional.
         due = state.get("due", [])
         offered = state.get("offered", [])
         if process.has_stopped:

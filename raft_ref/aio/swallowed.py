@@ -42,6 +42,8 @@ class Swallowed:
     def __init__(self, traits: Traits) -> None:
         self._traits = traits
         self._caught: list[tuple[BaseException, str, bool, bool]] = []
+        """Each exception, the place that has caught it, whether that clause shows it to be a
+        failure, and whether it has ended a function of the user's that was called there."""
 
     def watch(self, callback: Callable[[], None]) -> None:
         """Call ``callback``. Tracing is slow, so the trial shows whether the Raft needs it."""
@@ -80,6 +82,7 @@ class Swallowed:
         names = {each.__name__ for each in type(error).__mro__}
         around = (it for it in _clauses(frame.f_code.co_filename) if frame.f_lineno in it.lines)
         clause = next((each for each in around if each.names & names), None)
+        # The clause catches it only as a catch-all, not by its own type.
         if clause and clause.names & names <= _ANY and not clause.raises:
             callees = [*traceback.walk_tb(argument[2])][1:]
             has_ended_call = any(not is_ours(each.f_code.co_filename) for each, _ in callees)

@@ -4,6 +4,9 @@ The checker names the timeout, but the Raft has only anonymous timers on its eve
 functions let the server's virtual time pass, and fire its timers in their order, until it has done
 what the event stands for. For example, `election_timeout` ends as soon as the server asks for
 votes. `adapter` passes them to `Machine.run`. No other server's clock moves meanwhile.
+
+The ``traits`` are what a run before the check has shown about this Raft. A *tick* is the firing of
+one timer. A *job* is unfinished work, mostly a write in an executor.
 """
 
 from __future__ import annotations
@@ -37,6 +40,8 @@ def ticks(process: Process, duration: float) -> Iterator[None]:
     for number in range(_MOST_TICKS):
         if (timer := loop.next_timer()) is None or timer.when > start + duration:
             return
+        # This bounds the ticks of a Raft that polls: each may come up to 20 intervals after the
+        # last, but no later than a sixth of the time so far.
         lateness = min((loop.now - start) / 6, 20 * (timer.when - loop.now))
         is_late = number >= _PUNCTUAL_TICKS and process.traits.reads_clock
         loop.advance(max(timer.when, loop.now + lateness * is_late))
@@ -52,6 +57,8 @@ def _wait(process: Process) -> Iterator[None]:
     for duration in _PATIENCE, _HORIZON:
         for _ in ticks(process, duration * timeout + process.loop.wall_clock_lag()):
             yield
+            # A new job may be the write of the timeout, whose end the checker chooses. Only a job
+            # that may be routine, such as a periodic flush, is finished here.
             if len(jobs) > pending:
                 if pending or not process.traits.has_periodic_jobs:
                     return
@@ -66,6 +73,7 @@ def _wait(process: Process) -> Iterator[None]:
 def election_timeout(process: Process) -> None:
     """Let time pass until a non-leader asks for a vote anew, or leads. A sole server asks nobody,
     so its wait ends when it has given up an election."""
+    # ``why_idle`` is set if this Raft never starts an election.
     if process.state.role == "leader" or process.traits.why_idle:
         return
     election_term = process.state.current_term + (process.state.role != "candidate")
@@ -88,6 +96,7 @@ def heartbeat_timeout(process: Process) -> None:
     if before.role != "leader":
         return
     timeout = process.traits.election_timeout
+    # Timers are numbered in order, so those above ``newest`` were set by the tick that sent.
     newest = next(loop.numbers)
     process.network.streams.torn.clear()
     may_send = peers and not process.traits.lacks_heartbeats
@@ -107,6 +116,7 @@ def heartbeat_timeout(process: Process) -> None:
 
 
 def _reached(process: Process) -> int:
+    """The number of peers to which the leader has sent a request, or a part of one."""
     peers = {each.peer for each in process.sent if each.kind in LEADER_REQUESTS}
     return len(peers | process.network.streams.torn)
 
@@ -166,6 +176,8 @@ def awaits_replies(process: Process) -> bool:
 
 
 def _is_backoff(process: Process, contacted: set[int], timer: Timer) -> bool:
+    """Whether ``timer`` is a long wait of a leader's task that serves just one of several peers,
+    and that peer is not among those ``contacted`` in this event."""
     peers = timer.owner.peers if timer.owner and not timer.owner.done() else set()
     return (
         process.state.role == "leader"
@@ -194,6 +206,7 @@ def await_storage(process: Process, before: Snapshot) -> None:
 
 
 def _has_gone_on(process: Process) -> bool:
+    """Whether the server has begun a write, or has sent a message that relies on its new state."""
     state = process.state
     return bool(process.loop.jobs) or any(
         each.last_index == state.last_index

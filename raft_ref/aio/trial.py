@@ -57,6 +57,7 @@ def spare_cluster(setup: Setup, threshold: int = DEFAULT_THRESHOLD) -> Iterator[
         }
         for machine in cluster.values():
             sent = [each for step in machine.process.steps.finished for each in step.messages]
+            # Only greetings: an election that a start has begun is left for `elect`.
             if sent and all(each.kind == OTHER for each in sent):
                 exchange(cluster, machine)
         yield cluster
@@ -75,6 +76,7 @@ def is_elected(cluster: dict[int, Machine], candidate: Machine) -> bool:
     """Return whether a server that has begun an election wins it."""
     process = candidate.process
     exchange(cluster, candidate)
+    # The votes may wait in a queue that the Raft polls.
     if process.state.role == "candidate":
         candidate.run(timers.await_poll)
         if candidate.process.state.role == "leader":
@@ -104,9 +106,11 @@ def exchange(cluster: dict[int, Machine], first: Machine) -> list[Message]:
         delivered.append(message)
         receiver = cluster[message.peer]
         before = receiver.process.state
+        # Record the sleeps that this delivery begins, in case they delay the reply.
         traits.sleeps.begun = []
         receiver.run(deliver, source, message.payload())
         sent = _take_messages(receiver)
+        # A reply names its ``request``. If none has come, see whether a little time brings it.
         if message.kind in REQUESTS and not any(each.request for _, each in sent):
             sent += _late_messages(receiver, before)
             if any(each.request for _, each in sent):
@@ -140,6 +144,7 @@ def _check_entries(receiver: Process, before: Snapshot, message: Message) -> Non
             "commit index. None is only for a Raft that has no log yet"
         )
     if state.last_index > before.last_index and state.role != "leader" and not messages.has_entries:
+        # First try again, and search whole requests for commands. Give up if that fails too.
         if not receiver.traits.hides_entries:
             receiver.traits.hides_entries = True
             raise NewTrait
@@ -164,6 +169,7 @@ def _late_messages(receiver: Machine, before: Snapshot) -> list[tuple[int, Messa
             traits.answers_late |= state.persistent != before.persistent
             break
         if receiver.process.state is state:
+            # A server that has done nothing since its start may not be ready yet.
             if state is receiver.process.first_state and not sent and not traits.warm_up:
                 receiver.run(_time_warm_up)
                 sent += _take_messages(receiver)

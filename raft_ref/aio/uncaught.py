@@ -53,6 +53,7 @@ class Uncaught:
             error = future._exception  # `exception()` would count as reading it
             if future is self.main:
                 raise _single(error)
+            # asyncio clears `_log_traceback` once the exception has been read.
             if future._log_traceback and not is_network_error(error):
                 if future in self.background or not self._may_be_read(future, error):
                     uncaught.append(self._note_or_raise(error))

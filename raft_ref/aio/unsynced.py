@@ -5,6 +5,10 @@ inodes, so that neither a rename nor a link makes content durable. All paths are
 
 The `Journal` has the changes of names in the order of ext4 and XFS. For crashes that keep later
 changes but not earlier ones, they are also grouped by name, and each group is lost as a whole.
+
+A change of a *name* creates, renames or removes a file. A *writer* is the line of the user's code
+that has made a change. A file's ``synced`` is its durable content, or None if it has no unsynced
+change. After a kill, which loses nothing, the next process *inherits* the unsynced changes.
 """
 
 from __future__ import annotations
@@ -37,6 +41,7 @@ class _Names(NamedTuple):
     """Unsynced changes of names, each of which depends on an earlier one."""
 
     before: dict[str, File | None]
+    """For each path, the file that it named before; None if it did not exist."""
     writer: str
     number: int
     is_file_synced: bool = False
@@ -182,6 +187,8 @@ class UnsyncedFiles:
             self._note_names(before, writer)
             if self.loses_names:
                 return
+            # Without reordering, such a change counts as durable. The exception is the rename of a
+            # file that was never synced: a crash may then bring back the replaced content.
             if not (target and moved.is_new):
                 self.sync_names(source)
             elif replaced := before[target]:
@@ -218,6 +225,7 @@ class UnsyncedFiles:
         file = self.at(path)
         if file:
             content = b"" if file.synced is None else Path(path).read_bytes()
+            # A new size goes through the journal, and takes the earlier changes along.
             if file.has_other_size(content):
                 self.journal.commit(file.changed)
             file.sync(content, written)
@@ -265,6 +273,7 @@ class UnsyncedFiles:
             losses = []
             files = dict(self._inheritance(contents))
         else:
+            # Only `PowerLoss.WRITES` is 0.
             found = (
                 self._ordered(paths, contents, power) if power else self._grouped(paths, contents)
             )

@@ -42,6 +42,7 @@ class Calls:
         body = [method, *map(self._decoded, args), kwargs]
         if named := self._decoder.named(method, args, kwargs):
             body = [method, named]
+        # "call" becomes the name of the call if the sender awaits a result.
         packet = {"call": None, "request": _pickled((method, args, kwargs))}
         return self._outbox.send(self._outbox.resolve(to), body, packet)
 

@@ -154,6 +154,7 @@ class Decoder:
         is_response = message.start[0].startswith("HTTP")
         headers = dict(message.headers)
         has_length = headers.keys() & {b"content-length", b"transfer-encoding"}
+        # The statuses 1xx, 204 and 304 have no body.
         if is_response and not has_length and not re.fullmatch("1..|[23]04", message.start[1]):
             return None  # it ends with the stream
         is_gzip = headers.get(b"content-encoding") == b"gzip"
@@ -188,6 +189,7 @@ def _json(data: bytes) -> Frame | None:
     header = text[:start]
     if header.isprintable():  # otherwise a NUL or a newline may begin the next length
         end = len(data) - len(data[end:].lstrip(DELIMITERS))
+    # A word before the JSON may be the message's type, so keep it.
     return end, [header, message] if re.search("[A-Za-z]{4}", header) else message
 
 
@@ -201,6 +203,7 @@ def _literal(data: bytes, ends: Iterable[int]) -> Frame | None:
 
 
 def _pickle(data: bytes) -> Frame | None:
+    # A pickle begins with its protocol's number, perhaps after a short header.
     for found in re.finditer(rb"\x80[\x02-\x05]", data[:16]):
         with suppress(Exception):  # an incomplete pickle may raise anything
             stream = io.BytesIO(data[found.start() :])
@@ -212,6 +215,8 @@ def _pickle(data: bytes) -> Frame | None:
 def _message_pack(data: bytes) -> Frame | None:
     if (msgpack := sys.modules.get("msgpack")) is None:
         return None
+    # The usual sizes of a header. Its bytes may also decode, so accept only what looks like a
+    # message.
     for start in 0, 4, 2, 8, 5, 1:
         with suppress(ValueError, TypeError, msgpack.UnpackException):
             unpacker = msgpack.Unpacker(io.BytesIO(data[start:]), raw=False, strict_map_key=False)

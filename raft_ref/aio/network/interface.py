@@ -47,7 +47,7 @@ class Network(SocketCalls):
             self.calls.deliver(message)
         elif "connection" in message.packet:
             self.streams.deliver(message)
-        elif endpoint := self._endpoints.get(message.packet["ports"][1]):
+        elif endpoint := self._endpoints.get(message.packet["ports"][1]):  # a datagram's target
             endpoint.receive(message)
 
     def open_calls(self) -> list[tuple[int, Callable[[], None]]]:
@@ -63,6 +63,7 @@ class Network(SocketCalls):
             reader = endpoint.get_protocol()
         else:
             return self.calls.is_served
+        # Only a blocking socket has ``is_served``: whether a thread has looked for its input.
         return bool(getattr(reader, "is_served", True) or self._outbox.traits.accepted_early)
 
     def host(self) -> str:
@@ -72,6 +73,7 @@ class Network(SocketCalls):
     def free_port(self) -> int:
         """A port that no server has used."""
         outbox = self._outbox
+        # The counter survives restarts. The servers take turns in the range of ephemeral ports.
         outbox.tokens["ports"] += 1
         return 32768 + outbox.tokens["ports"] * len(outbox.member.servers) + outbox.member.id
 
@@ -90,6 +92,7 @@ class Network(SocketCalls):
         states = self._outbox.states
         if states.number(tuple(address[:2])) is not None:
             return False
+        # A command has been proposed here, or has come from a peer.
         return self.has_clients or bool(self._outbox.messages.terms and states.read().log)
 
     def connect(self, protocol: Any, address: Any) -> Connection | Loopback:

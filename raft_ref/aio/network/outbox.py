@@ -46,6 +46,8 @@ class Outbox:
     def resolve(self, name: Any) -> int:
         """The server with a number, name or address, which the running task is about to contact."""
         member = self.member
+        # If the Raft names its servers by other values than integers, an integer is the kit's
+        # number.
         is_number = name in member.servers and not isinstance(member.node_id(name), int)
         if (peer := int(name) if is_number else self.states.number(name)) is None:
             known = ", ".join("{}:{}".format(*member.address(each)) for each in member.servers)
@@ -69,6 +71,7 @@ class Outbox:
         message.packet = packet
         if self.follows_duplicate:
             packet[_DUPLICATE] = True
+        # A Raft without a votedFor shows its votes only in its messages.
         if self.traits.lacks_vote:
             self._note_vote(message)
         self._on_send(message)

@@ -9,6 +9,10 @@ That reset stands for the caller's own timeout, or for an error of the kernel. A
 `Streams.kill`, the kernel reports nothing, and the Raft has to show that it has such a timeout.
 
 If a server waits for peers that connect and send nothing, it accepts them as soon as it listens.
+
+A *frame* is the bytes of one message. It travels in a *packet*, which has its ``number`` on the
+connection and the connection's name, the *token*. ``Outbox.tokens`` has the counters that survive a
+restart. The ``traits`` are learnt in a run before the check, while ``is_learning`` holds.
 """
 
 from __future__ import annotations
@@ -54,6 +58,7 @@ class Connection(StreamTransport):
         self._streams = streams
         self._outbox = streams.outbox
         own, other = map(self._outbox.member.address, (self._outbox.member.id, peer))
+        # The end that has connected has an ephemeral port, which on Linux begins at 32768.
         other = other[0], port or 32768 + next(self._outbox.loop.numbers) % 32768
         super().__init__(protocol, own, other)
         self.peer = peer
@@ -64,11 +69,15 @@ class Connection(StreamTransport):
         self.unanswered = 0
         self.is_awaited = False
         """Whether a thread has written, and now waits in a read."""
-        self.is_dead = self.has_swallowed = False
+        self.is_dead = False
+        """Whether `Streams.kill` has made it drop all data."""
+        self.has_swallowed = False
+        """Whether it has dropped a frame since then."""
         self.asked = OTHER
         """The kind of its last request."""
         self.unsent = b""
         self._ends: list[int] = []
+        """The offsets in `unsent` at which writes have ended."""
         self._sent = self._received = 0
         self._greeting: list[str] = []
         """A first frame that is not Raft's. Later frames repeat it, so it is never lost."""
@@ -143,6 +152,7 @@ class Connection(StreamTransport):
             self._streams.connections[self.token, True] = self
         packet["connection"] = self.token
         self._owes_response = False
+        # A first frame that is not Raft's is taken for a greeting, which expects no reply.
         is_first = self._port and self._sent == 1 and message.kind == OTHER
         if is_first and not _NO_GREETING.search(data):
             self._greeting.append(data)
@@ -161,6 +171,7 @@ class Connection(StreamTransport):
 
     def flush(self) -> None:
         """End a step: send the bytes that are no frame, unless more of them may follow."""
+        # Learn which connections the Raft opens without writing: their peers may wait for them.
         is_silent = not (self._sent or self.unsent or self._has_ended)
         if self._port and is_silent and self._outbox.traits.is_learning:
             self._outbox.traits.silent.add(self._link)
@@ -169,6 +180,8 @@ class Connection(StreamTransport):
         if self._rest and not self._has_ended:
             self._last = None
             return
+        # A few bytes after a frame are its trailer, such as a checksum. Other bytes are sent as an
+        # unknown message once nothing can follow them, or they end a line.
         if self._last and len(self.unsent) <= _LONGEST_TRAILER:
             self._append_to_last(len(self.unsent))
         elif self.unsent and (self._has_ended or self.is_awaited):
@@ -198,6 +211,7 @@ class Connection(StreamTransport):
         greeting = [] if self._received else packet["greeting"]
         self._has_gap |= packet["number"] != self._received + len(greeting) + 1
         self._received = packet["number"]
+        # A reply. If a frame was lost in either direction, it may answer another request.
         if self._port and self.unanswered and message.kind not in REQUESTS:
             if self._has_gap or packet["gap"]:
                 self.close(CallFailed())
@@ -293,6 +307,7 @@ class Streams:
         self.torn: set[int] = set()
         """The peers to which a frame was begun, and then left unfinished after a short send."""
         self.fruitless_waits = 0
+        """The calls of `timers.long_wait` that have ended no stuck connection."""
         self.full_waits = Counter[object]()
         """The longest waits so far, by the `Connection.wait_keys`."""
 
@@ -319,6 +334,7 @@ class Streams:
     def deliver(self, message: Message) -> None:
         """Pass a frame to its connection, which is accepted if it is new."""
         token, number, port = map(message.packet.__getitem__, ("connection", "number", "port"))
+        # TCP delivers no duplicate, and no frame that a later one has overtaken.
         if number <= self.outbox.tokens[key := f"received {token} {port}"]:
             return
         self.outbox.tokens[key] = number

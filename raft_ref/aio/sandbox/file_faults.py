@@ -3,6 +3,10 @@
 
 Creating, writing, truncating, renaming and removing are writes. Opening for reading is a read.
 All paths are private ones.
+
+A private path lies in the server's own directory, ``files.root``. If an injected fault makes a call
+fail, a function ``instead`` gets the *outcome*: 0 if the call has no effect, 1 if it has its whole
+effect nevertheless, and 2 if it has a part. ``using(None)`` turns off the redirection of paths.
 """
 
 from __future__ import annotations
@@ -95,6 +99,7 @@ def _before_write(files: Files) -> None:
 
 
 def _atomic(files: Files, name: str, call: Callable[[], _Result]) -> _Result:
+    """Attempt a write that has all of its effect or none."""
     return _attempt(files, "write", name, call, lambda outcome: outcome == 1 and call())
 
 
@@ -105,6 +110,7 @@ def open_path(
     if not (writes or files.faults) or not _is_storage(files) or not path.startswith(files.root):
         return call()
     unsynced = files.unsynced
+    # Only a regular file gets faults, whether it exists or is about to be created.
     if not unsynced.at(path) and (not writes or os.path.lexists(path)):
         return call()
     if not writes:
@@ -228,6 +234,7 @@ def truncate(files: Files, target: int | str, call: Callable[[], _Result]) -> _R
 def _read(files: Files, real: Any, descriptor: int, /, *args: Any) -> Any:
     """Replace `os.read` and its like. A read at the end of a file needs no disk."""
     known = files.faults and _known(files, descriptor)
+    # A second argument is the offset of `os.pread`, which ignores the position.
     is_at_end = known and len(args) < 2 and _position(descriptor) >= os.fstat(descriptor).st_size
     call = partial(real, descriptor, *args)
     return _attempt(files, "read", "read", call, bool) if known and not is_at_end else call()
@@ -279,6 +286,7 @@ def _write(
     if file.synced is None and not syncs:
         files.unsynced.before_change(absolute(descriptor))
     start = size if has_append_flag else _position(descriptor) if offset is None else offset
+    # Remember the first append after a sync, as a sample from which to make a torn record.
     follows_sync = file.synced is None or start == file.shortest
     is_append = start == size and (has_append_flag or (start > 0 and not file.is_new))
     if faults and is_append and (follows_sync or absolute(descriptor) not in faults.records):
@@ -295,6 +303,7 @@ def _write(
 
     def instead(outcome: int) -> None:
         part = (b"", data, first_line(data) if start == size else b"")[outcome]
+        # Only a minority of the servers may get damage, or no Raft could be safe.
         if outcome == 2 and is_append and "torn_records" in faults.faults and faults.is_in_minority:
             part = data[: len(data) * 2 // 3]
             faults.mark_damaged(1)

@@ -84,6 +84,7 @@ def _redirect(module: object, name: str, function: Callable[..., Any]) -> None:
     def redirected(real: Any, /, *args: Any, **kwargs: Any) -> Any:
         if (files := Files.current) is None or (_importer and not _is_running(_importer)):
             return real(*args, **kwargs)
+        # The wrapper itself must reach the real functions.
         Files.current = None
         _given.clear()
         try:
@@ -194,6 +195,7 @@ def _read_link(files: Files, real: Any, path: Any, **named: Any) -> str | bytes:
 
 def _listed_directory(files: Files, path: Any) -> Any:
     """List only a server's own files, so that it finds no segments of the user's log."""
+    # `Files.initial` is in use during imports, which must find the real modules.
     is_code = files is Files.initial or is_installed(str(path)) or is_ours(str(path))
     if isinstance(path, int) or (is_code and os.path.isdir(path)):
         return path
@@ -257,6 +259,7 @@ def _open(files: Files, real: Any, file: Any, mode: str = "r", *args: Any, **nam
     else:
         writes = not set(mode).isdisjoint("wax+")
         path = _locate(files, file, writes=writes, follows="x" not in mode)
+        # A file that a logger opens is no sign that the Raft stores its state.
         stores = writes and callers.isdisjoint(NOT_STORAGE) and path.startswith(files.root)
         opening = partial(real, path, mode, *args, **named)
         handle = file_faults.open_path(files, path, opening, writes=writes)
@@ -272,6 +275,7 @@ def _open(files: Files, real: Any, file: Any, mode: str = "r", *args: Any, **nam
 
 def _calling_packages() -> set[str]:
     """The packages of the caller of ``open``, and of its caller."""
+    # The three frames between are this function, `_open` and ``redirected``.
     frames = filter(None, [frame := sys._getframe(3), frame.f_back])
     return {each.f_globals.get("__name__", "").partition(".")[0] for each in frames}
 

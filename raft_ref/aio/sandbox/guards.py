@@ -111,6 +111,7 @@ class _ExitHandler:
 
 def _check_bind(_: str, arguments: tuple[Any, ...]) -> None:
     """Let an import bind any free port, as urllib3 does to find out whether IPv6 works."""
+    # The arguments are the socket and its address, in which the port 0 means any.
     if current.loop or arguments[1][1:2] != (0,):
         refuse_here(*_SOCKET)
 
@@ -164,10 +165,12 @@ class Watchdog:
             self._callback = callback
             self._since = now
             self._instruction = None
+        # A call that blocks in C uses no processor time, but stays at one instruction.
         self._idle_checks = self._idle_checks + 1 if instruction == self._instruction else 0
         self._instruction = instruction
         thread = loop.thread
         seconds = now - self._since
+        # A thread may be in a loop that polls. `interrupt` looks for it, to make it give way.
         if thread and seconds > _SECONDS_OF_BUSY_LOOP and thread.interrupt(frame):
             self._since = now
         elif (

@@ -24,7 +24,7 @@ from raft_ref.aio.loop import current
 _replaced: list[MethodType] = []
 _audited: dict[str, Callable[[str, tuple[Any, ...]], object]] = {}
 _KEEP_ORIGINALS = "posix", "_io", "_thread", "_sqlite3", "threading", "tokenize", "queue"
-_IMMUTABLE = 1 << 8
+_IMMUTABLE = 1 << 8  # Py_TPFLAGS_IMMUTABLETYPE
 _kit_thread = _thread.get_ident()
 
 
@@ -75,6 +75,7 @@ def set_attributes(owner: type, attributes: dict[str, Any]) -> None:
     """Change a class, even a built-in one. A subclass in its place would break pickle, and miss
     earlier imports and instances."""
     if owner.__flags__ & _IMMUTABLE:
+        # `vars` gives a read-only proxy, and the garbage collector finds the dict behind it.
         gc.get_referents(vars(owner))[0].update(attributes)
         ctypes.pythonapi.PyType_Modified(ctypes.py_object(owner))
     else:
@@ -102,6 +103,7 @@ def _audit(event: str, arguments: tuple[Any, ...]) -> None:
 def rebind() -> None:
     """Update earlier references to replaced functions: ``from time import monotonic``, default
     arguments, attributes of classes and default factories."""
+    # By the id of each real function, its replacement. `wrap` has bound the former as __self__.
     new: dict[int, MethodType] = {}
     for each in reversed(_replaced):  # a function may be wrapped twice
         new.setdefault(id(each.__self__), new.get(id(each), each))

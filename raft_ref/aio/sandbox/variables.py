@@ -85,6 +85,7 @@ class Variables:
         record_initial_values()  # an import happens only once, so its effects must last
         for number, owner in _owners.items():
             names = vars(owner)
+            # Look for rebound names only if some attribute is another object than last time.
             (values, mutable) = _last_seen.get(number, ((), ()))
             if len(names) != len(values) or not all(map(operator.is_, names.values(), values)):
                 mutable = [
@@ -150,6 +151,7 @@ def _copied(value: Any, copies: dict[int, Any]) -> Any:
     if id(value) in copies:
         return copies[id(value)]
     if type(value) is itertools.count:  # which Python 3.14 cannot copy
+        # Its repr is "count(start, step)", the only place that shows the arguments.
         copies[id(value)] = itertools.count(*literal_eval(f"[{repr(value)[6:-1]}]"))
     elif isinstance(value, _BOUND_TO_A_LOOP):
         lock = copies[id(value)] = copy.copy(value)

@@ -72,6 +72,7 @@ def install() -> None:
     _outside_thread = _thread.start_new_thread(_work, ())
     signal.pthread_sigmask(signal.SIG_SETMASK, mask)
     _keep_tools_working()
+    # Shared memory stays writable, unless the user's project lies there.
     shared = [landlock.SHARED_MEMORY] * (not os.getcwd().startswith(landlock.SHARED_MEMORY))
     landlock.restrict([private, *shared, *Files.shared], isolates=True)
     on_audit(_PATHS, partial(_check, private + os.sep))
@@ -152,6 +153,7 @@ def _detach_open_files(private: str) -> None:
 
 
 def _check(private: str, event: str, arguments: tuple[Any, ...]) -> None:
+    # The arguments of this event are the path, the mode and the flags.
     if event == "open" and not arguments[2] & WRITING:
         return
     if (event in ("open", "os.truncate") and isinstance(arguments[0], int)) or is_outside():

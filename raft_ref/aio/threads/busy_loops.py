@@ -3,6 +3,9 @@
 The watchdog finds a thread that does not stop, and a trace function finds its loop. From then on,
 each round of that loop waits until something else has happened, or a little time has passed. Only
 the threads that run such a loop are traced.
+
+A *slice* is one turn of a thread, until it next waits. ``inner`` and ``outer`` are trace functions
+that were set before, such as that of coverage, and are still called.
 """
 
 from __future__ import annotations
@@ -111,11 +114,13 @@ class BusyLoops:
     def _end_round(self) -> None:
         thread = self._thread
         _entries.add(self._entry)
+        # The first round of each slice goes on, so that the loop sees what has changed.
         if self._slice == thread.slices:
             sys.call_tracing(self._give_way, (thread,))  # or no other thread would be traced
         self._slice = thread.slices
 
     def _note_line(self, frame: FrameType, is_back: bool) -> None:
+        # A ``for`` loop ends by itself, and so is no busy loop.
         if is_back and frame.f_code.co_code[frame.f_lasti] != _FOR:
             self._jumps[frame] = min(frame.f_lasti, self._jumps.get(frame, sys.maxsize))
         self._lines -= 1

@@ -151,6 +151,7 @@ def _patch_flask(module: Any) -> None:
         # The reloader would start a process, and the debugger would catch exceptions.
         real(app, *args[:2], **options | {"debug": False, "use_reloader": False})
 
+    # For each application, the event loop of the server that has made it.
     own = WeakKeyDictionary[Any, Any]()
     methods: dict[str, Any] = {"__init__": initialize, "add_url_rule": add_url_rule, "run": run}
     replace_methods(module.Flask, methods | {"log_exception": _report_current})

@@ -40,7 +40,9 @@ class _Held:
     def __init__(self, owner: Thread | None, is_section: bool) -> None:
         self.owner = owner
         self.count = 1
+        """How often its owner has taken it; 0 while it is being handed to a waiter."""
         self.lent = 0
+        """How often ``state()`` or its like has taken it as well, which must never wait."""
         self.is_section = is_section
         """Whether the owner will release it. Otherwise it is a signal, as in a `Condition`."""
         self.site: Site | None = None
@@ -67,6 +69,7 @@ def install() -> None:
 
 
 def _enter(_: Any, lock: Any) -> bool:
+    # Skip this frame and that of the wrapper from `replace_methods`.
     caller = sys._getframe(2)
     if caller.f_code is _ENTER_CONDITION:
         caller = caller.f_back or caller
@@ -80,6 +83,8 @@ def _acquire(_: Any, lock: Any, blocking: bool = True, timeout: float = -1) -> b
     code = caller.f_code
     threads = scheduler()
     site = code.co_filename, caller.f_lineno
+    # Guess whether this thread will release the lock itself. ``passes_locks`` has the lines for
+    # which a run before the check has shown otherwise.
     is_section = (
         type(lock) is _REENTRANT
         or code.co_name in ("_acquire_restore", "__enter__")
@@ -112,6 +117,7 @@ def _take(lock: Any, timeout: float | None, caller: FrameType, *, is_section: bo
     if thread and is_users:
         thread.check_alive()  # no code runs after a real crash, and all servers may share the lock
         is_own = lock in threads.locks and threads.locks[lock].owner is thread
+        # The checker may stop the thread here, so that others overtake it.
         if threads.preemption.is_armed and not is_own and not _is_observing():
             threads.preemption.before_lock(thread, caller)
         thread.last_section = thread.slices

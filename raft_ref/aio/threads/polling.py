@@ -54,7 +54,7 @@ def _events(threads: Any, descriptor: int, wanted: int) -> int:
         return wanted & (
             _READ * end.is_readable() | _WRITE * (not isinstance(end.transport, Listener))
         )
-    if descriptor == 0:
+    if descriptor == 0:  # standard input carries raft-ref's requests, not input for the Raft
         return 0
     poll = _real["poll"]()  # type: ignore[misc]
     poll.register(descriptor, wanted)

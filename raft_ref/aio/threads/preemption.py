@@ -7,6 +7,10 @@ stays, as a job of the loop, until an event ``ThreadResumes``. The event ``Preem
 the thread that applies entries instead, which stops whenever it wakes or takes a lock.
 
 No point lies where the state is only partly updated, or in a critical section that has changed it.
+
+The points are found and numbered in the *trial*, a run before the check in which
+``traits.is_learning`` holds and nothing stops. A *slice* is one turn of a thread, and its
+``sections`` are the locks that it holds.
 """
 
 from __future__ import annotations
@@ -79,6 +83,7 @@ class Preemption:
 
     def stops_applier(self, thread: Thread) -> bool:
         """Perhaps stop the running thread, if it applies entries. Return whether it has stopped."""
+        # A thread that talks to peers, or serves a call, is not the one that applies entries.
         if not self._stops_of_applier or thread.sections or thread.peers or thread.is_call:
             return False
         frames = [*filter(_is_of_raft, thread.frames())]
@@ -111,6 +116,8 @@ class Preemption:
             return
         if not self._may_strike(frame) or (thread.sections and self._state.has_changed()):
             return
+        # A stop matters only if the thread may hold values that can go stale: it has taken a lock
+        # in this slice, or one of its functions is past a read of the state.
         may_have_read = thread.last_section == thread.slices or any(
             _first_read(each.f_code) < each.f_lasti for each in thread.frames() if _is_of_raft(each)
         )
@@ -164,6 +171,7 @@ class Preemption:
         return is_wanted and _is_of_raft(frame)
 
     def _strikes(self, frame: FrameType, *, is_lock: bool = False) -> bool:
+        """Use up one stop at this point, and return True. The trial only records the point."""
         if self._traits.is_learning:
             points = self._traits.switch_points
             if (site := (frame.f_code.co_filename, frame.f_lineno)) not in points:

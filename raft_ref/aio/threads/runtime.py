@@ -28,6 +28,7 @@ _OBSERVERS = "state", "entry", "decode", "applied_state", "last_included"
 _FIRST_DESCRIPTOR = 100_000
 _POLLS_PER_TIMEOUT = 20
 _LONGEST_POLL = 0.05
+"""In seconds. A thread that polls wakes at least this often, and 20 times per election timeout."""
 _MOST_ROUNDS = 16
 
 
@@ -136,6 +137,7 @@ class Threads(Scheduler):
             sleeper = next((each for each in frames if not is_ours(each.f_code.co_filename)), None)
             committed = self._state.commit_index()
             thread.wait(self.loop.now + seconds, sleeper)
+            # New commits may be this thread's to apply, and the checker may delay that.
             if self._state.commit_index() > committed:
                 self.preemption.stops_applier(thread)
 
@@ -166,6 +168,7 @@ class Threads(Scheduler):
             for thread in pollers:
                 thread.wake()
             now = run(), self.progress
+            # Nothing has changed, and no callback ran but the pollers' own.
             is_idle = now == last and self.loop.callbacks <= callbacks
             idle_rounds = idle_rounds + 1 if is_idle else 0
             last = now

@@ -6,6 +6,8 @@ call then switches back (`Thread.wait`), and `Thread.wake` later schedules the n
 
 Since all waits pass through here, a deadlock can be reported with the threads in it. At a crash of
 the server, each thread is unwound by the exception `Crash`.
+
+A *slice* is one turn of a thread, from a switch to it until its next wait.
 """
 
 from __future__ import annotations
@@ -34,6 +36,8 @@ from raft_ref.aio.errors import (
 from raft_ref.aio.loop import Activity, VirtualLoop, running
 
 _BLOCKING = "Make this call in a thread. For a Raft without asyncio, subclass ThreadedServer"
+# How often `Crash` is raised in a thread that catches it: before it is raised at every line, and
+# before the thread is abandoned.
 _GENTLE_KILLS = 3
 _MOST_KILLS = 8
 _asyncio_tasks: Any = asyncio.tasks
@@ -302,6 +306,7 @@ class Scheduler:
             loop.task = task
             if outer:
                 _asyncio_tasks._enter_task(loop, outer)
+        # The wait would last for ever, or needs a reply that a blocked loop cannot receive.
         if not is_ready() and (timeout is None or loop.network.open_calls()):
             refuse_here("blocks the event loop", _BLOCKING)
         return bool(is_ready())
@@ -310,6 +315,7 @@ class Scheduler:
         """Report it if ``first`` waits for a thread that can never go on."""
         chain = [first]
         while chain[-1].blocker and (other := chain[-1].blocker()):
+            # A cycle, or a thread that has ended while it held a lock.
             if other in chain or (other.is_done and other.sections):
                 self.loop.errors.append(_deadlock(chain, other))
                 return

@@ -110,6 +110,8 @@ class End:
             if each is not new and isinstance(each.transport, Connection)
             if each.readers and not each.is_readable()
         ]
+        # If the server has accepted the new connection, the idle ones do not block it. Then end
+        # only the oldest ones of the same peer, and none that still owes a reply.
         if not any(each is new for each, _ in self.received):
             peer = getattr(new.transport, "peer", None)
             idle = [each for each in idle if each.transport.peer == peer][:-_MOST_IDLE_CONNECTIONS]

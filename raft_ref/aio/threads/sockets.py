@@ -3,6 +3,10 @@
 Unless the run has short reads, a read returns bytes of only one frame, as it does on a network that
 is not congested. A write never blocks, but may be short; see `raft_ref.aio.choices`. The sockets of
 one server reach each other directly.
+
+A `Socket` keeps its state in an `End`, which buffers what arrives. Its ``transport`` is None until
+it connects or listens, and a `Connection` if it leads to another server. A *frame* is the bytes of
+one message.
 """
 
 from __future__ import annotations
@@ -87,6 +91,7 @@ class Socket(socket.socket):
         self._closed = False
         self._is_shut = False
         self.family = socket.AF_INET if family == -1 else socket.AddressFamily(family)
+        # The higher bits of the type are flags, such as SOCK_CLOEXEC.
         self.type = socket.SOCK_STREAM if type == -1 else socket.SocketKind(type & 0xF)
         self.timeout = socket.getdefaulttimeout()
         self._descriptor = next(threads.descriptors) if fileno is None else fileno
@@ -148,10 +153,12 @@ class Socket(socket.socket):
         elif end.transport:
             raise _error(errno.EISCONN)
         elif (own := network.own_listener(address)) and hasattr(own.factory, "__self__"):
+            # A blocking socket of this same server listens there.
             end.own = network.host(), network.free_port()
             (other := own.factory()).own = address
             link(end, other)
         elif not own and network.is_client(address):
+            # The Raft calls a client back. None exists, so the data goes nowhere.
             (client := End()).own = address
             link(end, client)
             end.eof_received()
@@ -170,6 +177,7 @@ class Socket(socket.socket):
     def _readable(self, flags: int) -> End:
         end = self._open_end()
         timeout = 0 if flags & socket.MSG_DONTWAIT else self.timeout
+        # The option is a ``struct timeval``, and all zeros mean no limit.
         limit = end.options.get((socket.SOL_SOCKET, socket.SO_RCVTIMEO), bytes(16))
         seconds, microseconds = struct.unpack_from("ll", limit)
         longest = (seconds + microseconds / 1e6 or None) if timeout is None else timeout
@@ -177,6 +185,7 @@ class Socket(socket.socket):
         threads = end.threads
         if transport is None and self.type == socket.SOCK_STREAM and self.family != socket.AF_UNIX:
             raise _error(errno.ENOTCONN)
+        # A thread that reads where it has written awaits a reply, which the checker may time out.
         is_call = isinstance(transport, Connection) and end.writer is threads.loop.thread
         if is_call and timeout != 0 and not end.is_readable():
             transport.is_awaited = True
@@ -258,6 +267,7 @@ class Socket(socket.socket):
         if end.transport is None:
             running().network.open_endpoint(end, None, end.peer)
         address = flags_and_address[-1]
+        # A datagram for an unknown client is dropped.
         if end.transport.has_heard_from(address) or not running().network.is_client(address):
             end.transport.sendto(data, address)
         return len(data)
@@ -297,6 +307,7 @@ class Socket(socket.socket):
 
     def getsockname(self) -> Any:
         end = self._open_end()
+        # Binding the port 0 asks for any free one.
         if self._is_bound and end.transport is None and end.own[1:2] == (0,):
             end.own = end.own[0], running().network.free_port()
         return end.own

@@ -202,6 +202,7 @@ def _patch_futures() -> None:
 
     def set_exception(real: Any, self: Any, error: BaseException | None) -> None:
         if error and is_mistake(error):
+            # `read` empties this list. What is left when the future is freed counts as uncaught.
             unread = [error]
             setattr(self, _UNREAD, unread)
             weakref.finalize(self, _report_unread, scheduler().failures, unread).atexit = False
