@@ -4,6 +4,10 @@ Played runs without a finding are inconclusive if no leader was elected, no entr
 most deliveries were skipped, or servers removed entries on messages that no rule reads. An
 exploration is inconclusive if no leader was elected. These shortfalls point to a fault of the
 adapter. Without one, `model_check.adequacy` decides.
+
+A *played* run was recorded on raft-ref's own Raft, or is random, and is taken on another Raft
+through its *adapter*. A *milestone* is a kind of step that a run may reach, such as ``election``. A
+field is *hidden* if the adapter does not report it.
 """
 
 from __future__ import annotations
@@ -160,6 +164,7 @@ def _shortfalls(cover: Coverage, hidden: frozenset[str]) -> Iterator[Shortfall |
         figures = f"{unmatched:,} of {cover.deliveries:,}"
         lack = f"most deliveries were skipped ({figures}): no message matched"
         yield Shortfall(lack, _why_no_message_matched(cover))
+    # That rule says that a follower's log changes only as a leader's request demands.
     if cover.unread_truncations and "LOG-SOURCE" in cover.undecided:
         kinds = ", ".join(sorted(cover.unread_truncations))
         yield Shortfall(

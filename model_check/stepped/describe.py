@@ -1,4 +1,9 @@
-"""Describes the actions, messages and states of a run in words, for the core and for adapters."""
+"""Describes the actions, messages and states of a run in words, for the core and for adapters.
+
+The *core* is raft-ref's own Raft, and an *adapter* runs another one. An adapter's message is
+*understood* if it is of a kind that the core has, too. A *custom* event is one that the adapter
+declares for its library. A `Forged` message was made up by a search, not sent by a server's code.
+"""
 
 from __future__ import annotations
 
@@ -342,6 +347,7 @@ def _all_outputs(outcome: AnyOutcome) -> Iterator[str]:
                 text += " (dropped)"
         if text:
             yield text
+    # The messages of earlier steps that a completed write has now let go.
     if disk is not None:
         for message in outcome.messages:
             if message not in made:

@@ -7,6 +7,10 @@ built from the user's options. `declaring` completes it once the adapter has nam
 A field is *hidden* if the adapter does not report it. `judgeable` and `unjudged` say which
 properties and rules can be checked without the hidden fields. `judged_vacuously` lists those that
 were checked, although no run got far enough to break them.
+
+A *profile* says which deviations from the paper the rules allow. A *milestone* is a kind of step
+that a run may reach, such as a commit. A *stall* is a lack of progress in the fault-free phase that
+ends a run.
 """
 
 from __future__ import annotations
@@ -136,6 +140,7 @@ class AdapterSetup:
 def adapter_checker(space: Setup, profile: Profile, hidden: frozenset[str]) -> RuleChecker:
     """See `AdapterSetup.checker`."""
     features = space.bounds.features
+    # A rule that no report counts is ignored if its fields are hidden, not left undecided.
     unreported = {*rules_of(features)} - {*reported_rules(features, key_value=space.key_value)}
     ignored = space.ignored.union(each.id for each in unreported if each.observes & hidden)
     return RuleChecker(profile, hidden | {DISCARDED}, ignored=ignored, features=features)

@@ -1,4 +1,8 @@
-"""The base class for the results of checking a stepped Raft, and the result of replaying a run."""
+"""The base class for the results of checking a stepped Raft, and the result of replaying a run.
+
+A *stepped* Raft runs behind an adapter, which causes one event at a time. A *finding* is a
+violation together with its run. A *stall* is a lack of progress in a run's final, fault-free phase.
+"""
 
 from __future__ import annotations
 

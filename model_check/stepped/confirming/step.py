@@ -9,6 +9,10 @@ A step has three forms:
   Messages of kinds that the core lacks are dropped from the outputs.
 
 `can_occur` says which events the protocol allows in a state.
+
+An *adapter* runs another Raft one event at a time, and the *core* is raft-ref's own Raft. A
+*custom* event is one that the adapter declares, and a *due* event is work that a server has
+pending.
 """
 
 from __future__ import annotations
@@ -223,6 +227,7 @@ def _is_campaign_call(event: AdapterEvent) -> bool:
 def _sends(learnt: AdapterStep, waited: tuple[AdapterMessage, ...]) -> list[AdapterSend]:
     """Return the messages that leave in a step, and the new messages that wait for a write."""
     waiting = learnt.state.waiting
+    # ``waited`` are the messages that waited for the disk before this step.
     if waiting[: len(waited)] == waited:
         waiting = waiting[len(waited) :]
     if not (waiting or learnt.messages):
@@ -279,6 +284,7 @@ def _left_by_fault(before: NodeState, restart: Restart, after: NodeState) -> Per
     """Return the state that a fault has left for a restart; None if that is the durable state."""
     if (disk := disk_of(before)) is None:
         return None
+    # Start from the durable state, and allow for each way in which a fault may have changed it.
     left = disk.durable
     custom = as_custom(restart)
     if custom and custom.name == REORDER_WRITES:
@@ -304,6 +310,7 @@ def monitored_step(
     if disk_of(after) is not None:
         left = frozenset(filter(None, map(understood, leaving(outputs)))) if outputs else None
         seen.append(Released(left) if left else _NONE_RELEASED)
+    # The rules on restarts then compare with this state instead of the durable one.
     if isinstance(event, Restart) and (kept := _left_by_fault(before, event, after)):
         seen.append(cast("Output", Acknowledged(kept)))
     if custom := as_custom(event):

@@ -11,6 +11,10 @@
 
 Each run is confirmed on a new process before it counts. If there is none, random runs are confirmed
 instead, to test the table.
+
+A *stepped* Raft runs behind an adapter, which causes one event at a time. A *promise* is a
+guarantee in the library's documentation, which the adapter checks. The *baseline* lists the
+findings that the user has accepted. A field is *hidden* if the adapter does not report it.
 """
 
 from __future__ import annotations
@@ -202,6 +206,7 @@ class _ConformanceCheck:
         try:
             return self._searched()
         except NotRepeated as failed:
+            # Nondeterminism ends the check, but the findings that are confirmed still count.
             if not self._confirmed:
                 raise
             nondeterminism = as_nondeterminism(failed)
@@ -279,6 +284,7 @@ class _ConformanceCheck:
     def _follow_up(self) -> None:
         """Look for witnesses of the potential rule violations, then for an escalation of each."""
         deadline = self._deadline
+        # A rule that is already shown as the cause of a violated property needs no witness.
         diagnosed = {
             breach.rule
             for run in self._runs
@@ -335,6 +341,7 @@ class _ConformanceCheck:
         found = explore_system(system, self._budget, self._means, self._on_progress)
         if self._node.begins_to_track_losses():
             return self._explore(system)
+        # Steps that the learner had no budget for make even a finished search incomplete.
         is_planned_end = found.stopped_by is None or limit_of(found.stopped_by) == "states"
         if self._node.has_omitted_steps and is_planned_end and found.violation is None:
             budget = f"the budget of {self._learner.max_steps} steps of the adapter"

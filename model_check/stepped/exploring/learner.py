@@ -222,6 +222,7 @@ class _RepeatingCluster:
             if not failed.is_alive:
                 self._start_again()
             return failed.description
+        # ``is_last`` says that it failed on the new event, not on the history before it.
         if first.is_last:
             fault = AdapterFailed(
                 f"server {key[0]} failed on an event, but not when a new process repeated the same "
@@ -258,6 +259,7 @@ class _RepeatingCluster:
         history = [] if in_place else past(node, before)
         events = [earlier for earlier, _ in history] + [event]
         *replies, reply = self.process.perform(node, events, from_start=not in_place)
+        # ``replies`` begins with that to the reset, so the number 0 stands for the initial state.
         expected = [] if in_place else [AdapterStep(table.initial[node - 1])]
         expected += [step for _, step in history]
         for number, (step, again) in enumerate(zip(expected, replies, strict=True)):

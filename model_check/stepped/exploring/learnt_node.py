@@ -164,6 +164,7 @@ class LearntNode(AdapterNode):
         is_extra_round = self._most_rounds <= state.reads.round < outcome.state.reads.round
         if is_extra_round and isinstance(event, ReadRequest | HeartbeatTimeout):
             return ()
+        # A message of an unknown kind that makes a leader append is taken for a forwarded command.
         if isinstance(event, Arrival) and stays_leader(state, outcome.state):
             is_beyond = self._most_entries <= state.log.last_index < outcome.state.log.last_index
             if is_beyond and understood(event.message) is None:

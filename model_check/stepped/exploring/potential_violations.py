@@ -154,6 +154,8 @@ def check_rules(
             own = _monitored_steps(node, table, checker, rules, deadline)
             _check(own, rules, StepChecker(node.count, checker), result, deadline)
     result.violations.sort(key=lambda violation: binding.index(violation.rule))
+    # A server may hold requests that arrive early, and handle them later together with another.
+    # That looks like a violation, so check again, with each such group *merged* into one arrival.
     if result.violations and not node.merged and (merged := _merged_arrivals(table, deadline)):
         node.merged = merged
         result.violations = []

@@ -187,6 +187,7 @@ class Table(StepReader):
         self._file = file
 
     def _load(self, rows: Sequence[StepRow]) -> None:
+        # By server and row: the state after that row's step. Row 0 stands for the initial state.
         states = {(node, 0): state for node, state in enumerate(self.initial, start=1)}
         try:
             for row, node, origin, event, reply, failure in rows:

@@ -88,6 +88,7 @@ def find_witness(
 
 
 def _takes_held_requests(run: AdapterReplay, checker: RuleChecker) -> bool:
+    """Whether a server holds a request that came early, and handles it with a later one."""
     monitor = RunMonitor(run.initial, checker)
     for step in filter(None, monitored_steps(run)):
         monitor.observe(step)

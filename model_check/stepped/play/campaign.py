@@ -6,6 +6,10 @@ order, so the finding does not depend on the workers. The first violating run is
 confirmed. If it only breaks a rule, a further search tries to turn that into a violated property.
 
 If the mutants' runs have caused no contested election, a last scripted run tries to (`_contest`).
+
+A *mutant* is raft-ref's own Raft with a planted bug; the run that exposes it is played here on the
+implementation. A *milestone* is a kind of step, such as a commit, that runs must reach for a pass
+to mean much.
 """
 
 from __future__ import annotations

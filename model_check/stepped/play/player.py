@@ -10,6 +10,9 @@ independently. The other methods build on that:
 - `take` takes a given list of actions, as for shortening.
 
 `perform` runs a script on a run that the caller has begun, and that may go on past violations.
+
+The *core* is raft-ref's own Raft, and a *mutant* is that core with a planted bug. A *promise* is a
+guarantee in the library's documentation. A violation is *accepted* if the user's baseline lists it.
 """
 
 from __future__ import annotations
@@ -163,6 +166,7 @@ class Player:
         run.violated = self.initial_violation.property if self.initial_violation else None
 
         def goes_on(run: Run[AdapterMessage]) -> bool:
+            # A broken promise ends no run. It is reported below, if nothing worse follows.
             if is_promise(run.violated):
                 return True
             violated.append(run.violated)
@@ -319,6 +323,7 @@ def _follow(actions: Sequence[RaftAction], driver: RecordingDriver) -> None:
 
 
 def _is_of_election_feature(action: RaftAction) -> bool:
+    """Whether the action belongs to an extension of elections, such as pre-votes or transfers."""
     if isinstance(action, Occur):
         return isinstance(action.event, ExtensionEvent) and not isinstance(
             action.event, Compact | ReadRequest | ChangeRequest

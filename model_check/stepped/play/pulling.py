@@ -84,6 +84,7 @@ def cause_divergence(driver: RecordingDriver, variant: int) -> None:
     driver.occur(old, ClientRequest("v2"))
     driver.occur(old, Restart())
     new, *voters = others
+    # The variants: 0 adds nothing, 1 lets the logs diverge in two terms, and 2 delays responses.
     for node in (new, old, new) if variant % 3 == 1 else (new,):
         if not _begin_term(driver, node, voters):
             return

@@ -3,6 +3,9 @@
 `RecordingDriver.take_alone` takes exactly one move. `take` also lets that server finish the work
 that the move has left: its disk writes, its entries to apply, and its due events. A script can hold
 each of these back with `writes_wait`, `applies_wait` and `due_events_wait`, as for a slow disk.
+
+An *adapter* runs another Raft one event at a time. A *due* event is other work that a server has
+pending, such as a task that is ready. A *milestone* is a kind of step, such as a commit.
 """
 
 from __future__ import annotations
@@ -152,6 +155,7 @@ class RecordingDriver(GoalDriver[AdapterMessage]):
             self.unknown.pop(move.sent_message.message, None)
         outcome = self.servers.outcome
         if step is not None and outcome is not None and isinstance(step.event, Restart):
+            # Keep the monitor's verdict on what the crash has left, for those who read this record.
             outcome = with_acknowledged(outcome, step.outputs)
         self.moments.append(Moment(action, move.node, before, outcome))
         self.coverage.steps += 1
@@ -173,6 +177,7 @@ class RecordingDriver(GoalDriver[AdapterMessage]):
             coverage.contests += sum(isinstance(role, Candidate | Leader) for role in roles) > 1
         for milestone in self._reached_by(step):
             coverage.reached.setdefault(milestone, self.now)
+        # A message that no rule can read has removed entries, so nothing has checked that.
         if may_bring_evidence(step.event) and _truncates(step.before.log, step.after.log):
             coverage.unread_truncations[step.event.kind] += 1
         for message in leaving(outcome.outputs) if outcome.outputs else ():

@@ -112,4 +112,5 @@ def _similarity(wanted: Message, known: Message) -> Similarity:
 
 
 def _between_rounds(wanted: int, known: int) -> int:
+    """The distance between two read rounds. If none is wanted (0), a round only breaks a tie."""
     return _ROUND * abs(wanted - known) if wanted else min(known, 1)

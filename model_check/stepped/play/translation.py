@@ -1,4 +1,4 @@
-"""Translates each action of a run of the core into actions on an implementation.
+"""Translates each action of a run of the core, raft-ref's own Raft, into actions on another Raft.
 
 An implementation does not send the same messages as the core: it may batch entries, send heartbeats
 at other times, or begin a term with an entry of its own. So `Translation.take` turns the delivery
@@ -107,6 +107,8 @@ class Translation:
 
         def has_left(state: ObservedState) -> bool:
             found = self._most_similar(wanted)
+            # Each is a message and its similarity: one that has left, and one that waits for a
+            # write.
             held = most_similar(wanted, state.waiting, self._first_term)
             if found is None or not _has_same_effect(found):
                 return False
@@ -131,6 +133,7 @@ class Translation:
                 self._snapshot(snapshot)
                 if self._driver.now == start:
                     self._skip(snapshot)
+            # The implementation forwards reads in messages of its own, so deliver those instead.
             case Deliver(ReadIndex() | ReadIndexReply() as wanted) if self._has_own_kinds(wanted):
                 link = wanted.source, wanted.destination
                 self._unknown_until(
@@ -155,6 +158,8 @@ class Translation:
         if isinstance(event, Compact):
             event = Compact(event.index + self._first_index)
         self._driver.occur(node, event)
+        # A non-leader may forward a read or a command. ``sent`` is the number of the move that has
+        # sent a message, and `understood` is None for a kind that the rules cannot read.
         if isinstance(event, ReadRequest) and not self._driver.leads(node):
             self._unknown_until(
                 never, lambda message, sent: sent > start and not understood(message)
@@ -276,6 +281,7 @@ class Translation:
         is_ballot = isinstance(request, RequestVote | PreVote) and (
             driver.state(node).current_term < request.term
         )
+        # A server in contact with a leader would ignore this request, while the core's grants it.
         if is_ballot and not self._is_literal:
             driver.end_contact(node)
         self._on_link([message], message.source, node)

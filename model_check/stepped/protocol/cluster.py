@@ -8,6 +8,9 @@ cluster's *age*: the term and index at which it starts.
 Each call sends its requests in one batch. A restart is two requests, so each request is paired with
 the *position* of its event, by which `StepFailed` names the event on which a server crashed or
 hung. A violation of the protocol raises `AdapterFailed`.
+
+``init.reports`` and ``init.provided`` name the optional requests that the adapter supports, such as
+``repeat``, which takes many events and has only one reply.
 """
 
 from __future__ import annotations
@@ -251,6 +254,7 @@ class Cluster(AdapterProcess):
         if init.voters is not UNSET and MEMBERSHIP.isdisjoint(reply.features):
             needed = " or ".join(sorted(MEMBERSHIP))
             raise self.failed(f"only some servers are voters, so init_ok must list {needed}", reply)
+        # The reply does not repeat the options, so its type records that large batches are on.
         if WIDE_LIMITS in reply.reports and init.options.get(WIDE_LIMITS) == "true":
             return WideInitOk(**structs.asdict(reply))
         return reply
@@ -410,6 +414,7 @@ class Cluster(AdapterProcess):
                     fault = self.failed(f"at a reset to {self.age}: {reply.text}", reply)
                     is_refusal = reply.code == ErrorReply.NOT_SUPPORTED
                     raise AgeRefused(*fault.args) if is_refusal else fault
+                # Only a crash on an event is the Raft's failure. Any other error is the adapter's.
                 if reply.code != ErrorReply.CRASH or position == RESET:
                     raise self.failed(f"error {reply.code}: {reply.text}", reply)
                 if isinstance(reply, ImpossibleReply):

@@ -9,6 +9,9 @@ The core is configured as in the mutant's bounds. Without a mutant, it is the un
 `CoreHost.reply` answers each line. `_Servers` keeps the current `_Place` of each server, turns a
 request into an event of the core, and turns the core's outcome into a reply. The fingerprint is the
 ``repr`` of the whole state, and steps are cached by it.
+
+The *core* is raft-ref's own Raft. A *mutant* is that core with one bug from a catalogue planted in
+it; a *control* is a mutant whose change is harmless.
 """
 
 from __future__ import annotations
@@ -311,6 +314,7 @@ class CoreHost:
             servers = self._servers = self._servers or _Servers(request)
             fields = servers.init if request["type"] == "init" else servers.answer(request)
         except _Unsupported as error:
+            # In the protocol, 10 means "not supported", and 13 that the implementation has crashed.
             fields = {"type": "error", "code": 10, "text": str(error)}
         except Exception as error:  # some bugs make the core raise
             fields = {"type": "error", "code": 13, "text": f"{type(error).__name__}: {error}"}

@@ -206,6 +206,7 @@ def observed_event(event: AdapterEvent, state: NodeState | None = None) -> Obser
     """``event`` as the rules see it, at a server in ``state``."""
     if not isinstance(event, Arrival):
         return custom.for_rules if (custom := as_custom(event)) else event
+    # `understood` gives the core's form of a message, and None for a kind that the core lacks.
     message = understood(event.message) or relayed_read(event.message)
     if message is None:
         source = event.message.source

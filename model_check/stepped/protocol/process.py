@@ -6,6 +6,9 @@ two processes. The tail of standard error is kept for error messages.
 
 An invalid reply raises `AdapterFailed`. An exit or a timeout raises `Unanswered`, and the caller
 decides whether the Raft or the adapter is to blame.
+
+An *adapter* is a program that runs another Raft one event at a time, and speaks lines of JSON on
+its standard input and output.
 """
 
 from __future__ import annotations
@@ -187,6 +190,7 @@ class AdapterProcess:
                 if str(error).endswith(".voted_for`"):
                     hint += "; write null for no vote"
                 raise self._failed(f"{error}{hint}", text, line) from None
+        # Time single steps, so that a report can say why a check was slow. Request 1 is ``init``.
         if len(requests) == 1 and not isinstance(requests[0], _MANY_STEPS):
             SPEED.record(time.monotonic() - started, is_start=requests[0].msg_id == 1)
         return replies
@@ -237,6 +241,7 @@ class AdapterProcess:
         with suppress(ProcessLookupError, PermissionError):  # macOS, if only zombies are left
             os.killpg(self._process.pid, signal.SIGKILL)
         self._process.wait()
+        # An adapter for a Python Raft prints a *refusal* if that does what it cannot simulate.
         refusal = refusal_in(printed)
         if refusal and sys.exception() is None:  # it must not hide an earlier failure
             raise AdapterFailed(f"at its exit, {refusal}")
@@ -260,6 +265,7 @@ class AdapterProcess:
     def _read_line(self, position: int, request: bytes) -> bytes:
         """The next line of standard output."""
         deadline = time.monotonic() + self._timeout
+        # The fast path: only standard output is ready, and has exactly one whole line.
         if not self._unread and self._pipes.poll(_BRIEF_POLL) == self._only_output:
             chunk = os.read(self._stdout, _CHUNK)
             line, has_ended, rest = chunk.partition(b"\n")
@@ -315,6 +321,7 @@ class AdapterProcess:
         if code < 0:
             return f"{KILLED} {signal.Signals(-code).name}"
         stderr = b"\n".join(self._stderr_tail).decode(errors="replace")
+        # A Go program has panicked, and its message says more than the exit code.
         if code == PANIC_EXIT_CODE and (panic := uncaught_panic(stderr)):
             return panic + FATAL
         return f"{EXITED} {code}"

@@ -59,6 +59,7 @@ def observed_state(
     key = _encoded(part), fingerprint, custom, provided, harmless_kinds
     if (state := _STATES.get(key)) is None:
         state = _translated(part, custom, fingerprint, provided, harmless_kinds)
+        # The size is an estimate in bytes.
         _STATES.add(key, state, 500 + len(key[0]) + len(fingerprint) + 8 * len(state.log.entries))
     return state
 

@@ -249,6 +249,7 @@ def decode_reply(line: bytes, request: AnyRequest) -> AnyReply:
     Raises:
         AdapterProtocolError: if it is not.
     """
+    # Most replies repeat an earlier one except for their number, so decoding is cached by the rest.
     number = _NUMBER.search(line)
     if number is None or int(number[1]) != request.msg_id or type(request) is SimulateRequest:
         return _decoded(line, request)

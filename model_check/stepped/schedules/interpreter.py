@@ -8,6 +8,10 @@ line names the kinds of moves and messages that must not be added.
 
 Each step is checked. The run goes on past a broken rule, up to a violated safety property, so that
 it shows the consequence of a bug. It also ends at a line that cannot be played or is not met.
+
+A *stall* is a lack of progress in a *healing phase*, the fault-free end of a run that a ``heal``
+line asks for. An *accepted* violation is one that the user's baseline file lists. A *due* event is
+work that a server has pending, such as a task that is ready.
 """
 
 from __future__ import annotations
@@ -96,6 +100,7 @@ class PlayedSchedule:
         reason = self.reason
         if replay.findings:
             verdict = "failed-step" if replay.findings[0].is_failure else "violates"
+        # No line has failed, but a violation has ended the run before its last line.
         elif verdict == "played" and self.line and self.line != schedule.lines[-1][0]:
             verdict = "inconclusive"
             reason = f"an accepted finding ends the run at line {self.line}"
@@ -223,6 +228,7 @@ class _Interpreter:
 
     def _is_inapplicable(self, step: ScheduleStep) -> bool:
         """Whether a step is about something that only another implementation has."""
+        # A ``manual`` kind, such as a pre-vote, which this Raft has never sent.
         if isinstance(step, MessageStep):
             return step.kind in self._manual and step.kind not in self._driver.coverage.sent
         if isinstance(step, EventStep) and as_custom(step.event):
@@ -300,6 +306,7 @@ class _Interpreter:
         """The messages that a line selects. If a message to deliver is missing, a heartbeat and the
         implementation's own kinds of messages may first prompt its sender."""
         link = step.source, step.destination
+        # The line says ``all``, which may well be no message.
         if step.position is None:
             return self._mailbox.selected(step)
         if step.verb == "deliver" and not self._selected(step):
@@ -370,6 +377,7 @@ class _Interpreter:
         elif healing.stall is not None:
             self.stall = healing.stall
             raise RunEnded
+        # Later lines must not select a message from before the end of the phase.
         for message in () if self._mailbox.is_fifo else [*self._mailbox.pending]:
             self._mailbox.record(Lose(message))
 

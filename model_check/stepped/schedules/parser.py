@@ -159,6 +159,7 @@ def _add(schedule: TextSchedule, number: int, text: str, words: list[str]) -> No
 
 def _burst(words: list[str], room: int) -> list[str]:
     """Expand a line such as ``request 1 v3 to v67`` to at most ``room`` commands or reads."""
+    # The words are: verb, server, first, "to", last. Each end matches as a prefix and a number.
     ends = [re.fullmatch(BURST_END, each) for each in words[2::2]]
     first, last = ends[0], ends[-1]
     if len(words) != 5 or not first or not last or first[1] != last[1]:
@@ -183,6 +184,7 @@ def _set(schedule: TextSchedule, words: list[str]) -> None:
         case ["network", "replayable" | "once" as name]:
             schedule.network = NetworkPart(name=name)
         case ["network", "fifo", *rest] if rest[1:] in ([], ["lossless"]):
+            # The capacity and ``lossless`` are both optional.
             given = next((each for each in rest if each != "lossless"), str(CAPACITY))
             most = _number(given, "a capacity", 2**53)
             schedule.network = NetworkPart(
@@ -267,6 +269,7 @@ def _lasting_fault(words: list[str], servers: int) -> LastingFault:
     if len(words) == 2 and words[0] in _SERVER_FAULTS:
         faulty = _SERVER_FAULTS[words[0]], server(words[1])
         return LastingFault(server=faulty, is_required=is_required)
+    # Each link takes four words: ``cut FROM -> TO``.
     if len(words) % 4 or {*words[::4]} != {"cut"} or {*words[2::4]} != {"->"}:
         raise ValueError(
             "after 'heal despite', write 'cut FROM -> TO' for each link, or "
@@ -347,6 +350,7 @@ def _position(words: list[str]) -> tuple[int | None, list[str]]:
 
 
 def _tests(words: list[str], kind: str | None) -> tuple[FieldTest, ...]:
+    # Each test takes three words: a field, an operator and a value.
     if len(words) % 3 or not {*words[1::3]} <= {"=", "<", ">"}:
         raise ValueError("a test of a field looks like term=2, success=true or entries>0")
     if kind is not None and kind in ADAPTER_FIELDS:

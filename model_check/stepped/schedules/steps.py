@@ -3,6 +3,9 @@
 Each line is an event (``timeout 1``), the fate of a message (``deliver RequestVote 1 -> 2``), or an
 expectation about a server. `parser` makes these types, and `interpreter` plays them on a Raft.
 ``spec/formats/schedule_format.md`` has the language.
+
+A *healing phase* is a fault-free stretch in which the cluster must make progress. The *core* is
+raft-ref's own Raft, and an *adapter* runs another one.
 """
 
 from __future__ import annotations
@@ -59,6 +62,7 @@ OBSERVATIONS: Mapping[str, tuple[str, Callable[[ObservedState], object]]] = {
 """For each word after ``expect``: the field that must be observable, and how to read its value."""
 
 
+# For each kind of message, its counterpart in a Raft whose followers fetch entries.
 _PULLED = {
     "AppendEntries": "raft.FetchReply",
     "AppendEntriesReply": "raft.Fetch",

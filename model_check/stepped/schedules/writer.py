@@ -6,6 +6,10 @@ action. Equal lines are folded into one with ``x3``, and counting commands into 
 A message is described by its kind, term and effect, since indexes differ between implementations.
 `_describing` tries that description on the same `Mailbox` that a replay uses. While it selects
 another message, a field in which the two differ is added, such as ``prev_log_index=2``.
+
+A *schedule* is a text file with one event or delivery on each line
+(``spec/formats/schedule_format.md``). The *core* is raft-ref's own Raft, and an *adapter* runs
+another.
 """
 
 from __future__ import annotations
@@ -90,6 +94,8 @@ def _text(space: Setup, settings: Iterable[str], run: RaftReplay | AdapterReplay
     network = NetworkPart(name=space.network, max_in_flight=space.max_in_flight, loss=space.loss)
     mailbox = Mailbox(network)
     steps = []
+    # The line ``manual`` names the moves that a replay must not add by itself, since the run has
+    # them.
     manual = {WRITES} if disk_of(run.initial[0]) is not None else set()
     states = (moment.outcome.state for moment in run.moments if moment.outcome is not None)
     if any(isinstance(state, ObservedState) and state.backlog for state in states):
@@ -102,6 +108,7 @@ def _text(space: Setup, settings: Iterable[str], run: RaftReplay | AdapterReplay
         steps.append(_line(action, mailbox, is_in_burst=place in in_bursts))
         mailbox.record(action, sent)
         manual |= {message.kind for message in sent if message.kind not in FIGURE_2_KINDS}
+    # A stall is a lack of progress in a fault-free phase. One ``heal`` line replaces that phase.
     if isinstance(stall := run.violation, Stall):
         down = ["without", *map(str, sorted(stall.down))] if stall.down else []
         workload = [] if stall.workload == "all" else ["workload", stall.workload]
@@ -212,6 +219,7 @@ def _describing(
     arrival: Literal["deliver", "redeliver"] = "deliver" if is_pending else "redeliver"
     step = MessageStep(
         "lose" if isinstance(action, Lose) else arrival,
+        # Among the matching messages: the oldest on a FIFO link, and otherwise the newest.
         0 if mailbox.is_fifo else -1,
         message.kind,
         *link_of(message),

@@ -4,6 +4,10 @@
 pass the `CHECKS` one by one. In between, `_shortfalls` looks for things that the runs should have
 shown, such as a leader, a commit, or an answered read. Last, `_endless_fingerprints` warns if a
 fingerprint changes although nothing else does, as with a counter of heartbeats.
+
+The self-test checks an *adapter*, the program that runs a user's Raft one event at a time, and not
+that Raft. A *fingerprint* is the adapter's text for a server's whole state. A *shortfall* is a
+reason why the runs tested too little. A *preset* is a named set of the library's settings.
 """
 
 from __future__ import annotations
@@ -66,7 +70,8 @@ CUT_SHORT = "only some runs were repeated, since the adapter is too slow for thi
 RECORDING_SHARE = 0.03
 LEAST_RECORDING_SECONDS = 1.5
 """The share of the budget, and the least seconds, after which no more runs are recorded, and only
-the first is repeated. The plan has over 50 times the steps, so it could only fail, not pass."""
+the first is repeated. The searches that follow have over 50 times the steps, so they could only
+fail, not pass."""
 RANDOM_RUNS = 3
 REPETITIONS = 12
 """If repeating an event gives this many new fingerprints, it probably always will."""
@@ -386,6 +391,7 @@ def _endless_fingerprints(
         with suppress(StepFailed):  # a crash on a new step is a bug of the Raft
             replies = cluster.perform(step.node, history, from_start=True)[-REPETITIONS:]
             states = [AdapterStep(step_in(reply, step.node, cluster).state) for reply in replies]
+            # Warn only if all the fingerprints differ, and nothing else does.
             if len(set(states)) < REPETITIONS or len(set(map(without_fingerprint, states))) > 1:
                 continue
             if _counts_tokens(cluster, step.node, history, replies):
@@ -404,6 +410,7 @@ def _counts_tokens(
     """Whether the last repetition in ``history`` changes the server's messages, as a counter of
     requests does. Such a counter belongs in the fingerprint. ``replies`` answer the repetitions."""
     one, other = replies[-2:]
+    # A restart may send nothing. A counter then shows in the next vote request.
     if not other.messages and "election_timeout" in cluster.init.provided:
         one, other = (
             cluster.perform(node, [*events, ElectionTimeout()], from_start=True)[-1]

@@ -10,6 +10,9 @@ for three mistakes:
 The last two happen if a library's reply has no success flag, and only names the follower's last
 entry. Bugs of a Raft show in the same runs. So a mistake counts only if the servers act correctly,
 and just the adapter's reports are wrong. Only ``raft-ref adapter test`` does this.
+
+``run.losing(cut_off, node, *events)`` causes events at ``node``, and delivers all messages except
+those to the servers ``cut_off``.
 """
 
 from __future__ import annotations
@@ -91,6 +94,8 @@ class _DivergedRuns(NamedTuple):
             yield f"a reply acknowledges entries that do not match, and is not counted: {_NO_FLAG}"
         steps += run.losing((2, 3), 3, "propose")  # S1 gets this entry, but its reply is lost
         steps += run.losing((1, 2), 3, "propose")
+        # The heartbeat's request reaches S1, and its reply the leader. See whether a rejection
+        # commits.
         request = None
         for step in run.losing((2,), 3, "heartbeat_timeout"):
             request = request or (step.history[-1] if step.node == 1 else None)

@@ -7,6 +7,10 @@ limit. The scripts are generators, so a step is taken only when the caller asks 
 
 Messages arrive in order and once. In the `directed_plans` and the random walk, only restarts lose
 them, so those runs suit every network.
+
+The self-test checks an *adapter*, the program that runs a user's Raft one event at a time. It
+repeats the recorded steps, and looks at what they have reached. S1 to S3 are the servers 1 to 3. An
+*apply turn* lets the thread that applies entries run, and a *due* event is other pending work.
 """
 
 from __future__ import annotations
@@ -31,6 +35,8 @@ from spec.extensions.membership.unique_ids import UNIQUE_IDS
 MOST_DELIVERIES = 40
 """The limit on deliveries after one event, since some servers answer each other for ever."""
 RANDOM_STEPS = 40
+_PENDING_SHARE = 0.7
+"""The chance that a random step takes pending work, if there is any, instead of a new event."""
 MOST_TIMEOUTS = 3
 """How often a timer fires in a row, since a server may count the rounds without an answer."""
 
@@ -109,6 +115,7 @@ class RunRecorder:
         others = everyone - last
         yield from self._at_first_server("election_timeout", "propose", "heartbeat_timeout")
         goals = [Members(others), Members(others, learners=last), Members(everyone)]
+        # Such a Raft never takes back a server that it has removed.
         if UNIQUE_IDS in self._cluster.init.requires and last <= self._first_members:
             goals.append(goals.pop(0))
         for goal in goals:
@@ -225,7 +232,7 @@ class RunRecorder:
         choices = Random(seed)  # noqa: S311 - no secret
         for _ in range(steps):
             pending = self._pending()
-            if pending and choices.random() < 0.7:
+            if pending and choices.random() < _PENDING_SHARE:
                 yield self._take(*choices.choice(pending))
                 continue
             node = choices.choice([*self._states])
@@ -263,6 +270,7 @@ class RunRecorder:
         for kind in self._cluster.init.events:
             for node, state in self._states.items():
                 other = node % len(self._states) + 1
+                # The argument, unless the state offers the event with one of its own.
                 usual = {"server": other, "number": kind.max, None: None}[kind.argument]
                 listed = [argument for offer, argument in state.offered if offer == kind]
                 like = self._standard_event(node, kind.like) if kind.like else None

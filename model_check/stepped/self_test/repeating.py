@@ -3,6 +3,9 @@
 Each check changes one thing more than the check before it: a new process, then a reset, then each
 server alone, then another history with the same fingerprint. So the first check that fails names
 the cause.
+
+An *adapter* runs another Raft one event at a time. Its *fingerprint* of a server must stand for the
+whole state, unless the adapter declares `PARTIAL_FINGERPRINTS`.
 """
 
 from __future__ import annotations
@@ -81,6 +84,7 @@ class StepRepeater:
             for node in self._initial:
                 self._cluster.perform(node, [], from_start=True)  # a reset, checked only below
         yield "determinism"
+        # Also test a reset to a high term and index, if the adapter offers that.
         try_old_start(adapter, self._cluster, [*chain(*runs)])
         for run in runs:
             for node in self._initial:

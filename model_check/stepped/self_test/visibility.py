@@ -3,6 +3,9 @@
 The recorded run of each bug is taken on its mutant, and checked with only the properties, rules and
 events that the adapter provides. This is an estimate: another run may expose more, and a
 search may never find the run.
+
+A *mutant* is raft-ref's own Raft with a planted bug, and an *adapter* runs the user's Raft. A rule
+``observes`` some fields, and can be checked only if the adapter provides them all.
 """
 
 from __future__ import annotations
@@ -118,6 +121,8 @@ def _is_visible(bug: str, lacking: frozenset[str]) -> bool:
     rule = RULES_BY_ID.get(MUTANTS[bug].breaks or "")
     if rule is not None and all(is_possible) and lacking.isdisjoint(rule.observes):
         return True  # the run breaks that rule, and taking all runs costs a second
+    # Otherwise the bug shows by any visible breach before the first unsupported event, or by a
+    # visible property at the end of the run.
     run, breaches = _checked_run(bug)
     if any(
         all(is_possible[: breach.action]) and not breach.rule.observes & lacking

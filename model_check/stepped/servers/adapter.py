@@ -9,6 +9,9 @@ index at which the cluster starts. All such copies use one `SharedProcess`.
 
 Two mechanisms save round trips. `prefetch` sends the expected steps of a run in one batch, and
 rewinds if the run takes another step. `MemoizedServers` answers repeated steps from a cache.
+
+An *adapter* is a program that runs another Raft one event at a time. Its reply to ``init`` declares
+what it can do. Its *fingerprint* of a server is a text that stands for the whole state.
 """
 
 from __future__ import annotations
@@ -135,6 +138,7 @@ class AdapterServers(Servers[AdapterMessage]):
         self._free = free_settings(reader.init.settings, dict(self._adapter.options))
         self.setup = setup.space
         self.settings = tuple(setting.in_force for setting in self._free)
+        # A *milestone* is a kind of step whose occurrence is recorded, such as an election.
         noted = (RESET_BY_REFUSED_CANDIDATE,) if reader.initial[0].reports_timer else ()
         self.checks = Checks(
             checker=checker,
@@ -234,6 +238,8 @@ class AdapterServers(Servers[AdapterMessage]):
         other.given = self.given.aged(age)
         other.setup = replace(self.setup, age=age)
         if chosen != self._chosen:
+            # New settings may bring an asynchronous disk, with which a sole voter cannot be
+            # checked.
             if len(self._adapter.initial_voters) == 1 and not allows_sole_voter(reader.initial[0]):
                 return None
             try:
@@ -296,7 +302,7 @@ class AdapterServers(Servers[AdapterMessage]):
         """Send the next batch of ``ahead``. If that fails, its steps are taken one by one on a new
         process: the run may never take the step that has failed."""
         self.process.prefetch = None
-        if len(events := ahead.next_batch()) < 2:
+        if len(events := ahead.next_batch()) < 2:  # a batch of one saves no round trip
             return
         try:
             ahead.replies += self._cluster.perform_all(events)
@@ -325,6 +331,7 @@ class AdapterServers(Servers[AdapterMessage]):
         if ahead.events[0] != (node, event):
             self._rewind(ahead)
             return self.reader.taken(self._cluster, node, state, event)
+        # A failed batch is retaken step by step. If no step fails again, its fault is raised below.
         reply = None if ahead.fault else ahead.replies.popleft()
         outcome, step = self.reader.taken(self._cluster, node, state, event, reply)
         ahead.advance(outcome.state)
@@ -347,6 +354,8 @@ class AdapterServers(Servers[AdapterMessage]):
     def _new_failure(self, failed: StepFailed, events: _Events) -> AdapterFailed:
         """The exception for a server that has failed while ``events`` were repeated."""
         fault = failed.as_adapters_fault()
+        # A failed reset is the adapter's fault. An event that had passed before hints at
+        # nondeterminism.
         return fault if failed.position == RESET else self._not_repeated(fault, events)
 
     def _not_repeated(self, failed: AdapterFailed, events: _Events) -> NotRepeated:
@@ -465,6 +474,7 @@ class MemoizedServers(AdapterServers):
         if (stepped := self._known.get(key)) is not None:
             after = _fingerprint_after(stepped)
             ahead = self._ahead.get(node)
+            # The server in the process misses this step, and must take it before any new one.
             if after != before and ahead is not None and ahead[0] == before:
                 self._ahead[node] = after, (*ahead[1], event)
             return stepped

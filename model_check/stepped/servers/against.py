@@ -7,6 +7,9 @@ while it can.
 
 Searches compare their runs as they go. `compare_finding` does so for a finished finding: it repeats
 the run, and asks the comparison about each broken rule, and then about the final violation.
+
+The *baseline* lists the findings that the user has accepted. A *signature* identifies a violation
+across runs and builds. A *breach* is one step that breaks a rule.
 """
 
 from __future__ import annotations
@@ -85,7 +88,7 @@ class AdapterBuild:
         if self._differences.has_fixed_members:
             space = replace(space, bounds=Bounds(servers=adapter.servers))
         setup = replace(given, adapter=adapter, space=space)
-        if self._command:
+        if self._command:  # this is the base, in which every violation must show
             setup = replace(setup, baseline=(), base=None)
         if self._root is None or _fixed_parts(self._root.given) != _fixed_parts(setup):
             self.close()

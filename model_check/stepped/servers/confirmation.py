@@ -3,6 +3,10 @@
 `confirmed` takes the run twice. First, `recheck` takes its moves on new servers and checks only the
 violation in question, which yields the finding. Then `confirm` repeats that on a new process, where
 each step must have the same outcome. A violation that does not recur is blamed on the adapter.
+
+A *promise* is a guarantee in the library's documentation. A *stall* is a lack of progress in a
+run's fault-free phase. The *baseline* lists accepted findings, and the *base* is the build before a
+change, whose violations count as old.
 """
 
 from __future__ import annotations
@@ -62,6 +66,7 @@ def confirmed(setup: AdapterSetup, run: Run[AdapterMessage]) -> ReplayedViolatio
     finding = promise_finding(taken, alone, name) if is_promise(name) else finding_in(taken, breach)
     if setup.base and finding is not None:  # earlier violations of the same kind were old
         finding = _last_like(finding, taken, alone, reader.hidden)
+    # No single step shows a stall. It recurs if the same moves end in the same states.
     if run.stall is not None and finding is None and _ends_in(taken, run):
         finding = ReplayedViolation(replace(taken, violation=run.stall), None)
     if finding is None or name not in (finding.violation.property, finding.label):

@@ -279,6 +279,7 @@ def draw_mix(
     """Return the rates of one run, on this many ``servers`` with these custom ``events``. A
     ``scale`` below 1 makes runs shorter."""
     theme = chance.choice(_THEMES)
+    # On average, 2 of 5 scripts are off, 2 have their usual weight, and 1 has four times that.
     factors: list[float] = [
         factor * (THEME_FACTOR if any(action.do in theme for action in script) else 1)
         for factor, script in zip(
@@ -286,11 +287,13 @@ def draw_mix(
         )
     ]
     factors[0] = factors[0] or 0.25  # some script must have a weight
+    # Turn on about this many custom events, each with a chance in proportion to its weight.
     share = chance.choice((0, *SUBSET_SIZES)) / (sum(map(_weight, events)) or 1)
     extends = chance.random() < scale * EXTENDING_SHARE
     length = servers * (chance.randint(1, EXTENDING_MOVES) if extends else FRESH_MOVES)
     workload = chance.choices([*_WORKLOADS], [*_WORKLOADS.values()])[0]
     if chance.random() < BRIEF_SHARE:
+        # A brief run has a single script, so prefer the long ones.
         factors = [len(script) ** 2 for script in scripts]
         extends = False
         length = 1
@@ -304,6 +307,7 @@ def draw_mix(
         ],
         length=ceil(scale * length),
         extends=extends,
+        # The rest are probabilities, which spec/formats/adapter_simulation.md defines.
         delivery=chance.choice((0.6, 0.8, 0.9, 0.97)),
         reordering=chance.choice((0, 0.1, 0.5)),
         delay=chance.choice((0, 0, 0.03, 0.15)),

@@ -7,6 +7,9 @@ last index, commit index and number of new messages.
 
 A run that ends in a failure has no result for its last move, which must fail again. A *traced* run,
 which was recovered from a process that hung or exited, needs no results at all.
+
+An *adapter* is a program that runs another Raft one event at a time, and may also simulate whole
+runs, which is much faster.
 """
 
 from __future__ import annotations
@@ -86,6 +89,7 @@ def replayed_moves(
         sent += run.sent
         state = run.states[part.node - 1]
         after = state.current_term, state.log.last_index, state.commit_index, len(run.sent)
+        # A caller stops at a failure. So if it asks for more, the expected failure has not come.
         if is_last and (is_traced or lacks_result):
             simulated = f"a failure ({returned.reason})" if is_traced else "a failure"
         elif part.after is not None and part.after != after:
@@ -126,6 +130,8 @@ def _inputs_of(run: Run[AdapterMessage]) -> RunInputs:
 def _has_violation(run: Run[AdapterMessage]) -> bool:
     """Return whether ``run`` has gone on after a new or accepted violation."""
     checker = cast(ContinuingChecker, run.checker)
+    # A broken rule, a state that a violation has corrupted, or a violation that the baseline
+    # accepts.
     return bool(checker.broken or checker.is_corrupted or checker.baseline_monitor.has_accepted)
 
 

@@ -68,6 +68,7 @@ class SimulationRequests:
         self._repeat_history(process)
         cluster = process.cluster
         reply = self.reply_to(request, servers)
+        # The process has survived the repetition. That excuses a timeout, but not an exit.
         if cluster is process.cluster and not first.how.startswith(NO_ANSWER):
             raise _failed(first, "during a simulation, but not when that was repeated")
         return reply
@@ -110,6 +111,7 @@ class SimulationRequests:
         self._lines_left -= 1
         if self._lines_left < 0:
             raise AdapterFailed("a simulation does not end: begin no run after the requested steps")
+        # This line begins a new run.
         if line.strip() == b"null":
             self._moves.clear()
         else:

@@ -5,6 +5,9 @@ new before one of its steps did. For example, the first commit without a stored 
 thousands with one, has a high surprise. A crash, a broken promise or a stall is *suspect*: it is
 replayed at once. Other runs wait, since more surprising runs may follow, and the steps for replays
 are limited.
+
+A *promise* is a guarantee in the library's documentation, and a *stall* is a lack of progress once
+the faults have ended. A run with the surprise `TRACED` has made the adapter's process hang or exit.
 """
 
 from __future__ import annotations
@@ -170,6 +173,7 @@ class SimulationSearch(ContinuingSearch[AdapterMessage]):
             servers = self._servers
         speed = servers.reader.init.simulation_speed / self._servers.reader.init.simulation_speed
         steps = ceil(scale * min(speed, 1) * self._request_steps)
+        # With many runs waiting, ask only for those that beat the least surprising one.
         is_full = len(waiting) >= MOST_WAITING // 2
         least = min(waiting[0].returned.surprise, SUSPECT) if is_full else MIN_SURPRISE
         self._request(servers, steps, least, scale)

@@ -77,6 +77,7 @@ def _unreached_bounds(written: Written) -> Iterator[Problem]:
     reached = {
         "servers": servers,
         "max_term": max(state.current_term for state in states),
+        # If no case has an entry, as with a cluster that never appends, this bound is not judged.
         "max_log": max(state.log.last_index for state in states) or bounds.max_log,
     }
     for name, most in reached.items():

@@ -3,6 +3,10 @@
 Its bytes are not those that this version would write: the catalogue has grown, and runs and
 explanations have changed. So its contents are checked, as far as they concern the bugs and rules
 that it names. Only the explanations in its envelope are not checked.
+
+A *suite* is a directory of test cases: inputs with the answers of raft-ref's own Raft, the *core*.
+A case's ``flags`` name the bugs of the *catalogue* that answer differently. The *envelope* is the
+part of a file outside its cases. ``due`` is always what this version computes.
 """
 
 from __future__ import annotations
@@ -143,6 +147,8 @@ class _CaseCheck:
         missing = {maker.name(taken) for run in runs for taken in maker.taken(run)}
         for case in self._steps.cases[: self._steps.counts.covering]:
             assert isinstance(case, StepCase)
+            # `_runs` has each trace's maker and steps, and ``taken_in`` locates the case among
+            # those.
             missing.discard(maker.name(self._runs[case.taken_in.trace][1][case.taken_in.action]))
         if missing:
             yield Problem(STEP_FILE, None, f"{len(missing):,} steps within the bounds are missing")
