@@ -98,6 +98,7 @@ def catch_up(
 def _prepare(cluster: LocalCluster, backlog: Backlog, election_timeout: Seconds) -> None:
     """Write the databases with which the servers start."""
     timing = f"\n[timing]\nelection_timeout = {election_timeout}\n"
+    # The first argument is the term: the lagging server led term 2, and the others terms 3 and 4.
     common = tuple(_set(1, f"common-{number}", "x") for number in range(10))
     tiny = [_set(3, f"tiny-{number}", "x") for number in range(backlog.tiny)]
     large = [_set(4, f"large-{number}", "x" * LARGE) for number in range(backlog.large)]
@@ -107,6 +108,7 @@ def _prepare(cluster: LocalCluster, backlog: Backlog, election_timeout: Seconds)
         is_lagging = member.number == LAGGING
         term, more = (2, conflicting) if is_lagging else (4, [*tiny, *large])
         storage = SqliteStorage(member.settings.database_path, member.settings.identity)
+        # The stored term, no vote, and the entries from index 1 on.
         storage.save_now(Change(term, None, 1, (*common, *more)), b"")
         storage.close()
 

@@ -23,6 +23,7 @@ from raft_ref.cluster.io.loopback import HOST, free_ports
 from raft_ref.cluster.io.server_process import ServiceError
 from raft_ref.cluster.io.settings import Address
 
+# The types of HTTP/2 frames.
 _DATA = 0
 _HEADERS = 1
 _RESET = 3
@@ -30,12 +31,14 @@ _SETTINGS = 4
 _PING = 6
 _GOAWAY = 7
 _WINDOW_UPDATE = 8
+# Their flags.
 _END_STREAM = _ACK = 1
 _END_HEADERS = 4
 _HEAD = struct.Struct(">BHBBI")
 """A frame begins with its length in three bytes, its type, its flags and its stream."""
 
 _WINDOW = 2**30
+"""The number of bytes that each update of the flow-control window lets the server send."""
 
 
 def _frame(kind: int, flags: int, stream: int, content: bytes = b"") -> bytes:
@@ -51,6 +54,8 @@ class EtcdLoadClient:
     """A `load.LoadClient` that repeats ``Put`` of a value, or without one ``Range`` of a key."""
 
     def __init__(self, key: str, value: str | None = None) -> None:
+        # Field 1 is the key, and field 2 the value. gRPC prefixes a flag (not compressed) and the
+        # length.
         message = _field(1, key.encode()) + (b"" if value is None else _field(2, value.encode()))
         self._body = struct.pack(">BI", 0, len(message)) + message
         headers = {
@@ -71,12 +76,14 @@ class EtcdLoadClient:
 
     def request(self) -> bytes:
         """The next call, after the frames that the server is owed."""
+        # A client's streams have odd numbers.
         self._stream += 2
         if self._credit < _WINDOW // 2:
             self._credit += _WINDOW
             self._unsent += _frame(_WINDOW_UPDATE, 0, 0, struct.pack(">I", _WINDOW))
         call = _frame(_HEADERS, _END_HEADERS, self._stream, self._headers)
         content = self._unsent + call + _frame(_DATA, _END_STREAM, self._stream, self._body)
+        # Later calls name all six headers by their indexes in HPACK's tables.
         self._headers = b"\x83\x86\xc1\xc0\xbf\xbe"
         self._unsent = b""
         self._has_result = False
@@ -101,6 +108,7 @@ class EtcdLoadClient:
                 has_ended = True
             elif kind in (_SETTINGS, _PING) and not flags & _ACK:
                 self._unsent += _frame(kind, _ACK, 0, body if kind == _PING else b"")
+            # A reset counts as a failure unless its error code is 0.
             elif kind == _GOAWAY or (kind == _RESET and any(body)):
                 raise ClientError("ERR etcd has ended the connection or the call")
         self._unread = content[at:]
@@ -173,6 +181,7 @@ def etcd_leader(addresses: list[Address]) -> Address:
 def _leads(address: Address) -> bool:
     opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
     try:
+        # An empty request, with a timeout of 2 seconds.
         with opener.open(f"http://{address}/v3/maintenance/status", b"{}", 2) as answer:
             status = json.load(answer)
     except (OSError, ValueError):

@@ -58,11 +58,14 @@ SHAPES = (
     ),
 )
 _LEAST = 100
+"""The number of operations in the smallest history."""
 
 
 def served(shape: HistoryShape, count: int, seed: int = 1) -> Iterator[dict[str, Any]]:
     """The lines of a history of ``count`` operations."""
     chance = random.Random(seed)  # noqa: S311 - it must repeat
+    # A heap of the times at which the clients are free. Each call takes effect at a random time
+    # between its invocation and its response, and is executed in that order.
     free = [(0, client) for client in range(shape.clients)]
     calls = []
     for _ in range(count):
@@ -77,6 +80,7 @@ def served(shape: HistoryShape, count: int, seed: int = 1) -> Iterator[dict[str,
     for number, (_, client, invoked, responded) in enumerate(sorted(calls)):
         key = f"k{number // (shape.per_key or count) * shape.keys + chance.randrange(shape.keys)}"
         line, state[key], result = _executed(shape, chance, number, state.get(key))
+        # The first value that was written is the answer of the stale read.
         stale = stale or state[key]
         if is_due and 2 * number > count and line["operation"] == "get":
             result = stale

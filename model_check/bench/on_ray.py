@@ -81,6 +81,7 @@ def _timed(
     readings: list[tuple[float, float, float]] = []
 
     def read_clocks(found: Figures) -> None:
+        # Each reading is the wall clock, this process's time, and that of its children.
         if not readings or found.states == states:
             readings.append((time.monotonic(), time.process_time(), children_seconds()))
         levels[found.depth] = found.states, found.transitions
@@ -96,6 +97,7 @@ def _timed(
     seconds, own, others = (
         last - first for first, last in zip(readings[0], readings[-1], strict=True)
     )
+    # The last level is incomplete.
     del levels[found.depth]
     timed = TimedSearch(
         engine=engine,

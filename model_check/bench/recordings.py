@@ -123,6 +123,7 @@ class _RecordedCluster:
             before = self._states[server].log
             transition = step(configs[server], self._states[server], event)
             after = self._states[server] = transition.state
+            # A line lists the log only from the first index that the step has changed.
             start = after.log.last_index + 1
             if after.log is not before:
                 is_longer = after.log.term_at(before.last_index) == before.last_term

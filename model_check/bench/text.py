@@ -139,6 +139,7 @@ def histories_table(speeds: Sequence[HistorySpeed]) -> Table:
     header = ["processor seconds", "operations", "this", *(["the other", "faster"] * has_other)]
     rows: list[Sequence[str]] = []
     for each in speeds:
+        # An undecided run was stopped, so its time is only a lower bound.
         signs = ["> " * (verdict == "undecided") for verdict in each.verdicts]
         own, *others = each.processor_seconds
         cells = [f"{sign}{took:.2f}" for sign, took in zip(signs, [own, *others], strict=True)]

@@ -20,7 +20,7 @@ from model_check.bench.installations import BenchFailed, timed
 
 ROUNDS_PER_TERM = 1000
 _TURNS = 3
-"""Other work on the machine only ever adds time, so the fastest turn counts."""
+"""How often each installation is timed. Other work only ever adds time, so the fastest counts."""
 _PEAK = (
     "import resource, subprocess, sys; code = subprocess.call(sys.argv[1:]); "
     "print(resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss); sys.exit(code)"
@@ -74,6 +74,7 @@ def _cost(installation: Sequence[str], path: Path) -> WireCost:
         raise BenchFailed(
             f"{' '.join(installation)} wire has exit code {done.exit_code}: {problem}"
         )
+    # ru_maxrss counts bytes on macOS, and KiB elsewhere.
     unit = 1 if sys.platform == "darwin" else 1024
     return WireCost(done.processor_seconds, int(said[-1]) * unit)
 
@@ -82,6 +83,7 @@ def busy_wire() -> Iterator[dict[str, Any]]:
     """Three correct servers that lead in turn. Each AppendEntries brings a new entry, and each
     server applies it."""
     numbers = count(1)
+    # A life is one run of a server's process. No server restarts, so it has the server's number.
     lives = (1, 2, 3)
     index = 0
     last_term = 0
@@ -113,6 +115,7 @@ def busy_wire() -> Iterator[dict[str, Any]]:
         }
         yield from calls(leader, "Raft.RequestVote", vote, {"Term": term, "VoteGranted": True})
         for turn in range(ROUNDS_PER_TERM):
+            # An item defines an entry once. `Entries` then refers to a range of item numbers.
             yield {"e": "item", "n": index, "v": {"Term": term, "Command": f"put {index}"}}
             append = {
                 "Term": term,

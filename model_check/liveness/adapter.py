@@ -124,6 +124,7 @@ class TimedAdapter(TimedServers):
         each custom event that it makes due happens."""
         assert moment.before is not None
         assert moment.outcome is not None
+        # The number of outstanding writes has also dropped by the one that this step completes.
         completed = isinstance(moment.action, Occur) and moment.action.event == WriteCompleted()
         more = moment.outcome.state.outstanding_writes - moment.before.outstanding_writes
         waiting = Counter[Hashable](moment.before.due)

@@ -92,6 +92,7 @@ def _failure_examples(table: LivenessTable) -> list[tuple[LivenessCell, Liveness
 
     Without a comparison, a mutant is the likely cause where no feature is missing.
     """
+    # `of_mutant` has the cells that fail only with the mutant; None if there was no comparison.
     own = {id(cell) for cell in table.of_mutant or ()}
     if table.mutant is not None and table.of_mutant is None:
         own = {id(cell) for cell in table.cells if not missing_for_dead_links(cell.column)}
@@ -122,6 +123,7 @@ def _advice(table: LivenessTable, cell: LivenessCell) -> str:
         return "run the replay command: it also checks whether the unchanged core fails alike"
     if is_of_mutant:
         return "run the replay command without --mutant, to see the unchanged core in this case"
+    # The remedy applies only if dead links are to blame, and they leave a connected quorum.
     is_of_links = assumed.dead != "none" and assumed.has_connected_quorums
     if not is_of_links or assumed.configurations or assumed.is_target_cut_off:
         return ""
@@ -152,6 +154,7 @@ def _limit_rows(table: LivenessTable) -> Iterator[Row]:
     cells = table.cells
     results = [cell.result for row in table.rows for cell in row]
     yield "the mutant", _comparison(table)
+    # A result without the term quotient holds only for a bounded number of terms.
     weakest = min(results, key=lambda result: result.has_term_quotient)
     dead = " or ".join(describe_links(row[0].result.assumptions.dead) for row in table.rows)
     yield from assumption_rows(weakest, table.topologies or dead)
@@ -270,6 +273,7 @@ def _steps(lasso: Lasso, dead: str) -> Iterator[RunStep]:
             str(number),
             "; ".join([event, *effects]),
             mark=cycle if number == len(steps) else "",
+            # If steps must be left out, the change of links is kept first, then changes of roles.
             weight=4 * is_change + 2 * bool(effects) + is_in_cycle,
         )
         before = step.states

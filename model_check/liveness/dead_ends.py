@@ -96,6 +96,7 @@ def _search(result: DeadEnds, budget: Budget) -> None:
             if failure is not None:
                 raise OutsideModel(f"a failed step: {failure.explanation}")
             if after != state:
+                # An edge is marked with 1 if a leader commits on it, and otherwise with 0.
                 yield len(reached), after
 
     def has_room(state: NodeState) -> bool:
@@ -112,6 +113,7 @@ def _search(result: DeadEnds, budget: Budget) -> None:
     judged = np.array(
         [all(map(has_room, interned.original_nodes(states[each]))) for each in range(graph.size)]
     )
+    # A dead end has room, but reaches no edge with a commit.
     dead = np.flatnonzero(judged & ~graph.reaching(graph.sources[graph.having(1)]))
     result.judged = int(judged.sum())
     result.dead_ends = len(dead)

@@ -38,6 +38,8 @@ class KnownCase:
         return cell.result.stopped_by is None and kinds == self.expected
 
 
+# "1-3" is a link that is dead in both directions, "2>1" only from S2 to S1, and "3" all links of
+# S3. "1+2+3,1+2" is a sequence of configurations, and L marks a learner.
 CHAIN = Assumptions(dead="1-3", max_log=0)
 DEAF_SERVER = Assumptions(dead="2>1,3>1", max_log=0)
 TWO_LEAVES = Assumptions(servers=5, dead="1-4,1-5,2-5,3-4,4-5", max_log=0)

@@ -25,6 +25,7 @@ class PathEdge(NamedTuple):
     """An edge of a quotient."""
 
     marks: int
+    """A bit for each fact about the edge that fairness and progress depend on; see `marks`."""
     target: QuietState
 
 

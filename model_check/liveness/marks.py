@@ -26,11 +26,19 @@ FailureKind: TypeAlias = Literal[
     "stuck read",
 ]
 
-# Of the state before the step, exactly one of these:
+# Each mark is one bit. The state before the step has exactly one of these seven, or else LAGGING or
+# UNREAD:
+# - UNCHANGED: the links have not yet changed.
+# - COMMITS: a leader would commit a request.
+# - WRONG_LEADER: it would, but an operator wants another server to lead.
+# - STUCK: it would, but not complete the next change of the members.
+# - STALLED: no leader would commit, although one is connected to a quorum.
+# - DEAF: a leader without such a quorum still reaches a server of its term.
+# - LEADERLESS: there is no leader of any of these kinds.
 UNCHANGED, COMMITS, WRONG_LEADER, STUCK, STALLED, DEAF, LEADERLESS = (1 << bit for bit in range(7))
-LAGGING = 1 << 7
-UNREAD = 1 << 8
-# Of the step:
+LAGGING = 1 << 7  # a leader would commit, but a member would not catch up
+UNREAD = 1 << 8  # a leader would commit, but a read would not be answered
+# Of the step: time passes, or a server becomes leader.
 TICK = 1 << 9
 ELECTS = 1 << 10
 # Of each server, shifted by `of_server`. A timeout and a transfer that an operator insists on are
@@ -46,7 +54,7 @@ UNSTABLE = NO_COMMIT | UNFINISHED | ELECTS
 
 
 def of_server(server: int, marks: int) -> int:
-    """``marks`` as those of ``server``."""
+    """``marks`` as those of ``server``. Each server has seven bits."""
     return marks << 7 * (server - 1)
 
 
@@ -104,7 +112,8 @@ FAILURES: Mapping[FailureKind, FailurePattern] = {
 
 
 def fairness_conditions(assumptions: Assumptions, fairness: Fairness) -> list[Streett]:
-    """The conditions that every fair run meets."""
+    """The conditions that every fair run meets. A `Streett` condition says that if the marks of its
+    ``request`` recur for ever, or it has none, then so do those of its ``response``."""
     conditions = [Streett(response=TICK)]
     for server in range(1, assumptions.servers + 1):
         conditions += [

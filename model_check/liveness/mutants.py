@@ -66,6 +66,8 @@ _ONE_LOSS = replace(LAST_BUT_ONE, max_log=0, max_losses=1)
 _CONTACT = "check-quorum,sticky"
 
 _BUGS = (
+    # The id of the mutant, its features, the environment, and the kind of failure that it must
+    # show.
     LivenessBug("candidate-does-not-step-down", _CONTACT, Assumptions(max_losses=1), "livelock"),
     LivenessBug("next-index-not-advanced", "none", Assumptions(), "stalled leader"),
     LivenessBug("commit-scan-stops-at-old-term", "none", _CRASH, "stalled leader"),

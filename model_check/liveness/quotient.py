@@ -103,6 +103,7 @@ def _numberings(key: tuple[tuple[Term, ...], tuple[Term, ...], Term]) -> list[di
     for low, high in pairwise(new):
         if high <= lowest or high == low + 1:  # no server can enter a gap below all servers
             gaps.append((1,))
+        # A server has advanced by one term into a wide gap. The rest may be 1, or still wide.
         elif low not in old and high == low - 1 + WIDE:
             gaps.append((1, WIDE))
         else:
@@ -138,6 +139,7 @@ class ViewQuotient(Quotient):
             )
             for each in states
         )
+        # `state[1:]` has the timers and the environment's counters.
         return self._first.setdefault((views, state[1:]), state)
 
     def targets(self, before: QuietState, after: QuietState) -> Iterator[QuietState]:

@@ -58,9 +58,8 @@ class Reconfigurations:
             raise ValueError("--members needs the feature single or joint")
         if not self.configurations and self.features & {*MEMBERSHIP, "members_on_apply"}:
             raise ValueError("the features single, joint and on-apply need --members")
-        if (
-            self.configurations and "snapshots" in self.features
-        ):  # they hide the operator's progress
+        # Snapshots would hide the operator's progress.
+        if self.configurations and "snapshots" in self.features:
             raise ValueError("--members cannot be combined with snapshots; raft-ref check has both")
         needs_joint = any(self.request(each + 1).members.outgoing for each in range(self.count))
         if needs_joint and "joint_consensus" not in self.features:

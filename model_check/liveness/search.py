@@ -88,6 +88,8 @@ def check_liveness(
     try:
         servers.require(assumptions)
         network = TimingNetwork(servers, assumptions)
+        # If terms cannot be renumbered, they are bounded. If that search is cut off, a second one
+        # looks for lassos among similar states.
         for kind in (TermQuotient,) if servers.has_term_quotient else (Quotient, ViewQuotient):
             deadline.check()
             search = _CycleSearch(kind(network), budget, deadline, result)
@@ -142,7 +144,10 @@ class _CycleSearch:
         graph = self._explored.graph
         self._deadline.check()
         assumed = fairness_conditions(result.assumptions, result.assumptions.fairness)
+        # Only the cycles after the change of the links count.
         fair = fair_part(graph.only(~graph.having(UNCHANGED)), assumed)
+        # A state is trapped if no run from it reaches a stable leader. Only a whole graph shows
+        # that.
         trapped = np.zeros(graph.size, np.bool_)
         if result.stopped_by is None:
             assert len(fair), "every run can be continued fairly, or 'live' would be vacuous"

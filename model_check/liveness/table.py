@@ -160,6 +160,7 @@ def compared_with_unchanged(table: LivenessTable, budget: Budget = UNLIMITED) ->
         assumed = cell.result.assumptions
         with enforced(budget.deadline):
             of_core = column_for(assumed.servers, cell.column).check(assumed, budget).result
+        # A failure is the mutant's own only if a complete search of the core lacks its kind.
         if not {it.kind for it in cell.result.failures} <= {it.kind for it in of_core.failures}:
             if of_core.stopped_by is not None:
                 return table

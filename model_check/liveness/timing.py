@@ -86,6 +86,7 @@ class QuietState(NamedTuple):
     expired: int
     """Bit ``i`` says whether the election timer of server ``i`` may fire."""
     has_changed: bool
+    """Whether the links have changed, which they do once."""
     losses_left: int
     transfers_left: int
 
@@ -104,10 +105,11 @@ class TimingNetwork:
         self.servers = servers
         self.assumptions = assumptions
         self.topology = assumptions.topology
+        # `_dead` and `_flaky` have the links before and after the change: index by `has_changed`.
         self._dead = assumptions.topology_before.dead, self.topology.dead
         self.reliable = assumptions.reliable
         self._flaky = frozenset[DirectedLink](), self.reliable.dead - self.topology.dead
-        self._all = sum(1 << server for server in self.topology.ids)
+        self._all = sum(1 << server for server in self.topology.ids)  # `expired` for all servers
         self.leaders = Memo(self._leaders)
         """By `QuietState.nodes`: the servers that consider themselves leader."""
         self.terms = Memo(self._terms)
@@ -165,6 +167,7 @@ class TimingNetwork:
         log = own.log
         if "read_index" in self.servers.features and own.role.reads == _NO_READS:
             yield Stimulus("read", leader)  # one for each term, so that rounds stay bounded
+        # Configurations do not count towards `max_log`.
         changes = self.operator.count and sum(entry.members is not None for entry in log.entries)
         if log.last_index - changes < self.assumptions.max_log:
             yield Stimulus("request", leader)
@@ -186,10 +189,8 @@ class TimingNetwork:
         event = self._event(kind, target or 0, self.servers.states[state.nodes[server - 1]])
         if kind == "transfer" and target != self.assumptions.transfer_to:
             state = state._replace(transfers_left=state.transfers_left - 1)
-        if kind not in (
-            "compact",
-            "read",
-        ):  # a timer that fires has been used up, and a leader has none
+        # A timer that fires has been used up, and a leader has none.
+        if kind not in ("compact", "read"):
             state = state._replace(expired=state.expired & ~(1 << server))
         return self._settle(state, [self.servers.events[server, event]])
 
@@ -259,6 +260,7 @@ class TimingNetwork:
             nodes[server - 1], caused, resets = steps[nodes[server - 1], action]
             expired &= ~(resets << server)
             if caused:
+                # The first two fields of an input are its link.
                 queue += [effect for effect in caused if effect[:2] not in dead]
                 if len(queue) > MOST_MESSAGES:
                     raise OutsideModel(_ENDLESS)

@@ -117,6 +117,7 @@ def topologies_with_quorum(servers: int) -> list[Topology]:
     """The topologies with a mutually connected quorum, up to isomorphism."""
     links = permutations(range(1, servers + 1), 2)
     majority = Topology(servers).majority
+    # The first servers are the connected quorum, so only links with another server may die.
     return _distinct(servers, ([link] for link in links if max(link) > majority))
 
 

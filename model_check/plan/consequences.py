@@ -133,6 +133,7 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
         stop_at_first: bool,
     ) -> None:
         self._subject: Subject[CounterexampleT] = result.subject
+        # Any finding fails the check, unless a baseline or a base (--against) may accept it.
         has_failed = fail_on == "any" and not (self._subject.baseline or self._subject.base)
         self._is_brief = self._subject.is_unit_test and result.depth == "quick" and has_failed
         """Whether a unit test fails whatever the consequences are, so that they get little time."""
@@ -204,6 +205,7 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
             for signature in finding.reported.signatures.of_finding
         ]
         failures = [*filter(is_failure, (finding.reported.labels[0] for finding in findings))]
+        # For each failed step: whether the server has survived it.
         survived = [label.startswith(f"{TOTALITY}: {SURVIVED}") for label in failures]
         # Reversed, so that each name keeps the consequence of its first, worst finding.
         best = {finding.name: finding.lesser_consequence for finding in reversed(findings)}
@@ -218,6 +220,7 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
                 if searched_names.intersection(names)
             ),
             stopped_by=self._why_incomplete(cause) if is_open(cause) else None,
+            # The conditions, such as a restart, that all runs of the cause have.
             needs=tuple(sorted(frozenset.intersection(*needs))) if needs else (),
             tolerated=self._subject.tolerated_in(worst.reported)
             if worst.name in CONSEQUENCES
@@ -290,6 +293,7 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
             for cause in self._groups.open_causes(single_causes)
             if not self._is_searched(cause)
         ]:
+            # Known bugs get no full search, and count as done.
             if known := [
                 name for cause in filter(self._is_known, unsearched) for name in cause.blamed_on
             ]:

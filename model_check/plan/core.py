@@ -129,6 +129,7 @@ class CoreSubject(Subject[CheckResult]):
         first that permits the intended features is returned.
         """
         profile = self.profile
+        # The profile limits nothing if it names no variant, or permits all membership features.
         if profile.membership is None or all(map(profile.covers, (MEMBERSHIP, VARIANT_FEATURES))):
             return None
         variants = profile.membership, *profile.other_variants
@@ -262,6 +263,7 @@ class CoreSubject(Subject[CheckResult]):
         is_on_append = search.bounds.membership != "none" and search.bounds.effective == "append"
         if is_on_append and ON_APPLY in self._swarm.required:
             return SearchResult.skipped(search, "this core changes members on apply")
+        # The bounds were chosen for this network. On another, the number of states is limited.
         is_usual = self.network == "replayable"
         compiled = Means(workers=1, eager=is_usual)
         budget = Budget(max_states=None if is_usual else _MOST_STATES, deadline=deadline)

@@ -37,6 +37,7 @@ def bounds_for(features: frozenset[str]) -> Bounds:
     >>> bounds_for(frozenset({"snapshots"})).script
     ('timeout 1', 'request 1', 'compact 1', 'heartbeat 1', 'timeout 2')
     """
+    # A feature that needs one of several others gets the first of them.
     on = features.union(NEEDS[name][0] for name in features - supported(features))
     events = all_events_of(on)
     changes = "change" in events
@@ -58,6 +59,7 @@ def bounds_for(features: frozenset[str]) -> Bounds:
     servers, voters = (3, "1+2") if changes and is_async else (2, "2")
     script = ", ".join(line for line in lines if lines[line])
     shape = following(script, servers=servers, disk="async" if is_async else "sync")
+    # A no-op takes one more entry, and `max_size` 2 fits one command.
     shape = replace(shape, max_term=2, max_log=shape.max_log + ("noop" in on), max_size=2)
     bounds = replace(bounds_with(shape, on), learners=False)
     return replace(bounds, configurations=(voters,)) if changes else bounds

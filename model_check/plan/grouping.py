@@ -160,6 +160,7 @@ class BlamedViolations(Generic[CounterexampleT]):
         is_explained = isinstance(run.violation, Stall) and (follows_corruption or bool(needed))
         guide = guide_of(run, steps)
         lesser = lesser_consequence(run.violation, steps) if run.violation else None
+        # If the finding is a broken rule, another server's breach may have induced it.
         own = [breach for breach in breaches if breach.rule.id == reported.names[0]]
         induced = (
             induced_breaches(RecordedRun(run.initial, steps, checker), breaches) if own else {}

@@ -143,6 +143,7 @@ class GuidedSearchRunner(Generic[CounterexampleT, MessageT]):
         deadline = self._deadline
         search.ends_runs_at_witness = not goes_on
         for labels in search.discoveries(self._steps, strata_of(self._search)):
+            # Only a violation that a harmless deviation may explain is confirmed at once.
             witnesses = (search.witnesses[label] for label in labels if subject.may_clear(label))
             for run in (*witnesses, *self._old_deviations()):
                 # A deviation may be allowed only without some features. On a Python core,
@@ -155,6 +156,7 @@ class GuidedSearchRunner(Generic[CounterexampleT, MessageT]):
                     self._kept.setdefault(run.label, finding)
             if labels and not goes_on:
                 break
+            # Searches on other workers then leave these labels to this one.
             if subject.claims:
                 subject.claims.add(labels)
             for run in (search.witnesses[label] for label in labels):

@@ -165,6 +165,7 @@ def _last_signatures(run: Run[AdapterMessage]) -> list[Signature]:
     checker = run.checker
     if not isinstance(checker, ContinuingChecker):
         return []
+    # The run ends in a checked step, and not in a crash, a stall or its fault-free phase.
     if run.ending is None and run.is_checked:
         if run.label in PROPERTY_NAMES:
             return checker.baseline_monitor.of_property(run.label)

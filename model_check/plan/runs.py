@@ -110,6 +110,7 @@ RIVALS = RivalRuns(
 )
 """The scripted part of the guided searches, on five voters."""
 
+# In the next three tables, a row has a search's name, least depth, servers and steps.
 _CLIENTS: Sequence[tuple[str, Depth, int, int]] = (
     ("clients", "quick", 3, 5_000),
     ("clients-of-five", "standard", 5, 10_000),
@@ -182,6 +183,7 @@ def guided(kind: SubjectKind) -> Iterator[GuidedRuns]:
             f"random-{number}",
             "anything, in guided random runs",
             Bounds(servers=servers, voters=voters),
+            # A single server has few kinds of steps.
             steps=steps // 5 if servers == 1 else steps,
             depth=depth,
         )

@@ -347,6 +347,7 @@ class Subject(ABC, Generic[CounterexampleT]):
     @property
     def unexplored_rules(self) -> frozenset[str]:
         """The rules of `uncombined` whose deviations are not yet among the allowed ones."""
+        # `borrowed` has the deviations of which a profile takes only the side conditions.
         allowed = {it.id for it in (*self.profile.safety_deviations, *self.profile.borrowed)}
         return frozenset(
             rule
@@ -375,6 +376,7 @@ class Subject(ABC, Generic[CounterexampleT]):
             self.profile = found
             self.tolerated = findings
         name = finding.names[0]
+        # If the finding cannot be cleared with the earlier ones, see whether it could be alone.
         is_unexplained = found is None and self.tolerated and name not in dict(self.uncombined)
         alone = clearing(start, self.fallbacks, violations[-1:]) if is_unexplained else None
         # If the initial profile allows the finding, it breaks only a side condition of a fallback.
@@ -433,6 +435,7 @@ class Subject(ABC, Generic[CounterexampleT]):
                     if is_found or last.has_gone_on or not new:
                         break
                     deadline.check()
+                    # After a new harmless finding, the simulation is repeated only briefly.
                     if (
                         stop_at_first
                         and simulates_quorums(planned)

@@ -63,6 +63,7 @@ def _run(
     with closing(subject.base):
         subject.base.begin(deadline)
         yield from task(subject, deadline)
+        # Forget this task's answers, as a worker's copy would.
         subject.base.begin(deadline)
 
 

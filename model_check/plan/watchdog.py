@@ -39,6 +39,7 @@ def watchdog() -> Iterator[None]:
     if current_thread() is not main_thread() or not hasattr(signal, "setitimer"):
         yield
         return
+    # The oldest sample is `STEP_SECONDS` old. A call that is in it and in the newest is stuck.
     stacks = deque[list[FrameType]]([[]], maxlen=SAMPLES + 1)
 
     def sample(_signal: int, frame: FrameType | None) -> None:

@@ -248,6 +248,7 @@ class Bounds:
                 "disk async needs at least 2 servers: one alone commits in memory, and only its "
                 "answers to clients wait for the disk"
             )
+        # For a word of the script: the bound that it needs, and whether that is on.
         needs = {
             "write": ("disk async", self.disk == "async"),
             "restart": ("restarts", self.restarts),

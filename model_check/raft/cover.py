@@ -54,6 +54,7 @@ def cover(
     if search.run().stopped_by is not None:
         deadline.check()
         raise KeyboardInterrupt
+    # For each step, the place of the first state of the search in which it is possible.
     places: dict[str, int] = {}
     for use in first_uses(search):
         deadline.check()
@@ -62,6 +63,7 @@ def cover(
             places[name] = min(places.get(name, use.place), use.place)
     runs: list[tuple[RaftAction, ...]] = []
     covered: set[str] = set()
+    # Late steps come first, since their runs contain many of the earlier steps.
     for name, place in sorted(places.items(), key=lambda item: (-item[1], item[0])):
         deadline.check()
         if name not in covered:

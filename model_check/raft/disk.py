@@ -38,6 +38,7 @@ from spec.observation.writes import is_waiting, no_longer_waiting
 from spec.property_forms import Milestone, Property, Renaming, Step
 
 _DRIVER = disk.submit, disk.complete
+"""The functions that submit and complete writes. A mutant may replace them."""
 
 
 class DiskNode(Node[NodeState, ServerEvent, Output, Message]):
@@ -90,6 +91,8 @@ class DiskNode(Node[NodeState, ServerEvent, Output, Message]):
                 earlier = own.writes[1:]
                 (own, leaving) = disk.complete(own)
                 own = self._ordered(own, earlier)
+                # Only a mutant takes a step when a write completes: an outcome, and further
+                # messages.
                 if taken := self._node.after_write(node, server, own.durable):
                     written = filter(None, [self._written(own, taken[0])])
                     leaving += taken[1]

@@ -40,7 +40,9 @@ class DiskEvent(NamedTuple):
     argument: Literal["number"] | None = None
     like: Literal["restart"] | None = None
     arms: bool = False
+    """Whether it takes effect in a later step of its server."""
     listed_only: bool = False
+    """Whether it can happen only while a server's state lists it."""
 
     @property
     def effects(self) -> int:

@@ -46,6 +46,7 @@ def settings_for(features: Container[str]) -> dict[str, Any]:
             for value, names in values.items()
             if all(name in features for name in names)
         }
+        # Of the values that turn on no unwanted feature, take the one that turns on most.
         settings[bound] = max(fitting, key=fitting.__getitem__)
     return settings
 

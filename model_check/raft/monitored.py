@@ -156,6 +156,7 @@ class MonitoredNode(Node[NodeState, E, O, M]):
         known = self._known(node, state)
         observed = self._observe_event(event)
         is_stale = isinstance(observed, Receive) and observed.message.term < state.current_term
+        # Expiring evidence is the part that a timer clears again.
         if known.evidence.expiring and not is_stale:
             return False  # once a timer has fired, the message may be news again
         learnt = updated_evidence(known, observed, state).only(self._kept)

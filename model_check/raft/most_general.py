@@ -125,6 +125,7 @@ class MostGeneralNode(Node[NodeState, ServerEvent, Output, MessageOrForged]):
     def renamings(self) -> Iterator[Renaming]:
         """All renamings of servers and commands that keep the scope as it is."""
         scope = self.scope
+        # A renaming must map each of these groups of servers to itself.
         fixed = (*zip(scope.candidates), *scope.participants, *scope.configurations[:1])
         fixed += tuple(zip(range(1, scope.servers + 1))) if scope.relayed else ()
         special = [{frozenset(each)} for each in fixed]

@@ -93,6 +93,7 @@ def run_mutant(
         means = replace(means, eager=True)
         tripped.append(violation.property)
         names.remove(violation.property)
+    # If nothing worse was found, the verdict rests on the first auxiliary violation.
     decided = first if first is not None and result.exploration.verdict == "holds" else result
     verdict = _verdict(mutant, decided)
     return MutantRun(mutant, verdict, decided, tuple(tripped), time.monotonic() - started)

@@ -81,6 +81,7 @@ def _by_name() -> dict[str, CoreFunction]:
     every = [each for module in modules for each in _functions(module)]
     methods = {each.__qualname__: each for each in every if each.__qualname__ != each.__name__}
     plain = {each.__name__: each for each in every if each.__qualname__ == each.__name__}
+    # For equal names, the later mapping wins.
     return {each.__name__: each for each in methods.values()} | methods | plain
 
 

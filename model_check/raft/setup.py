@@ -124,6 +124,7 @@ class Setup:
         if self.rules:
             profile = profile_named(self.profile)
             names = (names | profile.needed_properties) - profile.replaced_properties - self.ignored
+        # A key-value store's reads are checked by their values, in `run_properties`.
         if self.key_value:
             names -= {READS}
         return tuple(item for item in properties_of(self.bounds.features) if item.name in names)

@@ -154,6 +154,7 @@ def _reads_of_non_leader(bounds: Bounds, node: NodeId, state: NodeState) -> Iter
         has_room = bounds.reads != "none" and bounds.redirects
     if has_room:
         pending = pending_reads(state)
+        # The lowest number that no pending read has.
         yield ReadRequest(min({*range(1, len(pending) + 2)} - pending))
 
 
@@ -214,6 +215,7 @@ class RaftNode(Node[NodeState, Event, Output, Message]):
         state = transition.state
         outputs = transition.outputs
         log = state.persistent.log
+        # A long log gets an index, so that searching it stays fast.
         if len(log.entries) > LONG and (long := indexed(log)) is not log:
             state = state.with_log(long)
         messages = [output.message for output in outputs if isinstance(output, Send)]
@@ -306,6 +308,7 @@ def _is_known(reply: AppendEntriesReply, role: Role) -> bool:
         case Candidate():
             return False
         case Leader(match_index=known, reads=reads):
+            # Neither its round of heartbeats nor its index may be news to the leader.
             is_counted = reply.round <= reads.answered.get(reply.source, reads.confirmed)
             return is_counted and reply.success and known.get(reply.source, -1) >= reply.match_index
         case _:

@@ -54,12 +54,14 @@ def search_adequacy(
     """
     unjudged = unjudged or {}
     checked = {each.name for each in space.chosen_properties}
+    # `OF_SEARCH` has the milestones that each main property needs.
     needs = {name: OF_SEARCH[name] for name in OF_SEARCH if name in checked}
     if not needs:
         named = {it.name: it.exercised_by for it in ALL_PROPERTIES if it.name in space.properties}
         lacking = unexercised(named, reached)
         needs = {name: lacking.get(name, ()) for name in named}
         bounded = [*needs]
+    # A property that reads a hidden field needs a milestone that is never reached.
     if hidden := sorted({field for name in needs for field in unjudged.get(name, ())}):
         needs = {name: [*[OBSERVABLE] * (name in unjudged), *needs[name]] for name in needs}
         remedy = f"let the adapter give {' and '.join(hidden)}"

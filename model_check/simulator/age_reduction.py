@@ -122,11 +122,13 @@ def _later_starts(
     requests = [
         position for position, event in enumerate(events) if isinstance(event, ClientRequest)
     ]
+    # `distance` is how far a number lies below its boundary. The largest gain comes first.
     for gain in reversed(range(1, distance(age.term))):
         later = replace(age, term=age.term + gain)
         yield from (
             (later, timeouts[first : first + gain]) for first in range(len(timeouts) - gain + 1)
         )
+        # Cut at each of the first three timeouts that follow the saved terms, or cut nothing.
         yield from ((later, range(end)) for end in (*timeouts[gain : gain + 3], 0))
     for gain in reversed(range(1, distance(age.index))):
         later = replace(age, index=age.index + gain)
@@ -143,6 +145,7 @@ def _prelude(run: Run[MessageT], old: Run[MessageT]) -> Iterator[RunMove[Message
             yield from run.moves_for(node, event)
             yield from stabilizing(run, run.nodes)
 
+    # Server 1 is elected. It commits a command if the snapshots need one to cover.
     for node in run.nodes:
         yield from settled(node, ContactLost())
     yield from settled(1, ElectionTimeout())
@@ -170,7 +173,7 @@ def _shifted_moves(
     sent: dict[int, Sequence[SentMessage[MessageT]]] = {}
     for position, move in enumerate(moves_before_healing(old)):
         if position not in without:
-            for counterpart in _counterparts(run, move, sent, by_index, by_term):
+            for counterpart in _counterparts(run, move, sent, by_index=by_index, by_term=by_term):
                 yield counterpart
                 sent[position] = run.sent
 
@@ -179,16 +182,18 @@ def _counterparts(
     run: Run[MessageT],
     move: RunMove[MessageT],
     sent: dict[int, Sequence[SentMessage[MessageT]]],
-    *shifts: int,
+    *,
+    by_index: int,
+    by_term: int,
 ) -> Iterator[RunMove[MessageT]]:
     """The moves of ``run`` that correspond to ``move`` of the old run.
 
-    ``sent`` has the new messages of each old position. ``shifts`` are the offsets of indexes and of
-    terms, in that order.
+    ``sent`` has the new messages of each old position. Indexes and terms are higher than in the old
+    run by ``by_index`` and ``by_term``.
     """
     node, event, wanted, is_loss = move
     if isinstance(event, Compact):
-        yield from run.moves_for(node, Compact(event.index + shifts[0]))
+        yield from run.moves_for(node, Compact(event.index + by_index))
     elif isinstance(event, ReadRequest) and (node, event.id) not in run.requests.unanswered:
         yield move
     elif event is not None:
@@ -200,10 +205,12 @@ def _counterparts(
             on_link = (it for it in messages if it.link == wanted.link and run.can_arrive(it))
             return [it for it in on_link if kind_of_message(it) == kind]
 
+        # Prefer the messages that the same move has sent in the new run.
         possible = alike(sent.get(wanted.origin, ())) or alike(run.pending)
         if possible:
             closest = max(
-                possible, key=lambda candidate: _matching_fields(candidate, wanted, shifts)
+                possible,
+                key=lambda candidate: _matching_fields(candidate, wanted, (by_index, by_term)),
             )
             yield RunMove(node, None, closest, is_loss)
 

@@ -49,6 +49,7 @@ def draw_age(chance: Random, most: int = BOUNDARIES[-1]) -> ClusterAge:
     or the index is small instead."""
     term = _draw_below_boundary(chance, most)
     index = _draw_below_boundary(chance, most)
+    # 15% of the draws get a small term, and another 10% a small index.
     which = chance.random()
     return ClusterAge(term=1 if which < 0.15 else term, index=2 if which > 0.9 else index)
 
@@ -80,7 +81,9 @@ def distance(number: int) -> int:
 def crossings(age: ClusterAge, state: NodeState) -> Iterator[tuple[str, bool]]:
     """Yield a tag if a server's term or log is at its boundary, with whether that is a power of
     ten. The search prefers steps with rare tags, and so tries every kind of step there."""
-    term, index = age.term + distance(age.term), age.index + distance(age.index)
+    # The boundaries that the cluster starts below. A small number stays as it is.
+    term = age.term + distance(age.term)
+    index = age.index + distance(age.index)
     if term >= OLD and term in (state.current_term, state.log.last_term):
         yield "term at a boundary", not term % 10
     if index >= OLD and state.commit_index <= index <= state.log.last_index + 1:

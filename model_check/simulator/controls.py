@@ -33,6 +33,7 @@ from spec.observation.key_value import ReadValue
 from spec.properties import RaftStep
 from spec.property_forms import Step
 
+# A control, a run with staged damage, is noticed if it violates any of these properties.
 _NOTICED_BY: Mapping[Control, frozenset[str]] = {
     Control.FORGOTTEN_VOTE: frozenset({"ElectionSafety"}),
     Control.LOST_ENTRY: frozenset({"StateMachineSafety", "LogMatching"}),

@@ -113,6 +113,7 @@ class CoreServers(Servers[Message]):
         self._shape = setup
         self._swarm = swarm
         self._features = swarm.required if features is None else features
+        # The bounds serve exhaustive searches. A random run lifts those that would restrict it.
         bounds = replace(
             bounds_with(setup.bounds, self._features),
             values=VALUES,

@@ -62,6 +62,7 @@ def of_server(
     lease = evidence.lease
     reads = evidence.reads
     if isinstance(role, Follower):
+        # A follower is bound while it has promised a leader not to vote, which gives the lease.
         is_bound = lease is not None and lease.promised_term is not None
         yield "contact", role.in_contact, role.leader is None, state.voted_for is None, is_bound
     elif isinstance(role, Leader) and reads is not None:
@@ -79,6 +80,7 @@ def of_server(
             yield "lease", lease.has_transferred, sum(changes), log.term_at(committed) == term
     if members := members_in(log):
         last = log.configuration_index(log.last_index)
+        # Whether the last configuration, and the one before it, are entries after the snapshot.
         held = last > log.snapshot_index, log.configuration_index(last - 1) > log.snapshot_index
         yield (
             "members",
@@ -163,6 +165,7 @@ def _message_detail(message: Message, state: NodeState, evidence: Evidence) -> H
         reads = evidence.reads
         number = message.round
         hint = message.hint
+        # A reply with round 0 answers no numbered heartbeat. An open round can still confirm reads.
         is_open = reads and (reads.confirmed < number <= reads.sent, bool(reads.pending))
         hints = hint and (hint.term is None, hint.index > committed + 1)
         return "reply", number and is_open, hints

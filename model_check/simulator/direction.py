@@ -56,6 +56,7 @@ class ReplicationDirection(NamedTuple):
         """Return the direction as it is known once a message is sent on ``link``, a sender and a
         receiver. ``arrival`` is the event that the message will be for its receiver."""
         message = arrival.message if isinstance(arrival, Receive) else None
+        # The leader replicates, although the receiver has sent nothing that could be a request.
         if replicates(message) and link[::-1] not in self.asking:
             return ReplicationDirection(pushes=True)
         if isinstance(message, ELECTION_MESSAGES):

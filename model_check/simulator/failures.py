@@ -50,6 +50,7 @@ def is_known(label: str, known: Collection[str]) -> bool:
         return label in known
     words = {*label.split()}
     failures = [{*other.split()} for other in known if is_failure(other)]
+    # Two failures are alike if their texts differ in at most one word.
     alike = sum(len(words - other) <= 1 and len(other - words) <= 1 for other in failures)
     return alike >= MOST_KINDS or len(failures) >= MOST_FAILURES
 

@@ -346,6 +346,7 @@ class GoalDriver(Generic[MessageT]):
         current = (
             sent for sent in self.run.pending if getattr(content(sent), "term", None) == term
         )
+        # Messages from before the oldest one of this term stay in flight.
         since = next((sent.origin for sent in current), self.now)
         self.exchange(leader, follower, since, is_over, ELECTION_MESSAGES)
         for _ in range(MOST_HEARTBEATS):
@@ -359,6 +360,7 @@ class GoalDriver(Generic[MessageT]):
                 if not is_over():
                     self.occur(node, RequestTimeout())
                     self.exchange(leader, follower, since, is_over, ELECTION_MESSAGES)
+            # Stop if the heartbeat has changed nothing.
             if self.state(follower).persistent == before.persistent:
                 return
 

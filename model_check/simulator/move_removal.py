@@ -9,7 +9,8 @@ not by its contents. If that move is gone, the newest message of the same kind o
 place; on a FIFO link, the next message of any kind. A *literal* attempt adapts nothing, and skips
 the moves that have become impossible.
 
-If a run ends in a stall, its healing phase is not replayed, but run anew.
+If a run ends in a *stall*, a lack of progress in a final *healing phase* without faults, that phase
+is not replayed, but run anew. A *burst* is a block of moves that repeats many times.
 
 `MoveRemoval` records its last successful replay, with *checkpoints*: copies of the run. The next
 attempt resumes at the last checkpoint before the first move that it leaves out.
@@ -188,6 +189,7 @@ class MoveRemoval(Generic[MessageT]):
         server, if any, takes part in the healing phase. If moves are left out, ``old`` must be the
         run that was returned last, since its checkpoints are used.
         """
+        # The moves before the first omission are those of the record, so they need no replay.
         first_change = (
             min([*without, len(self._last.states) - 1]) if without and self._last.states else 0
         )
@@ -227,6 +229,7 @@ class MoveRemoval(Generic[MessageT]):
             missed += is_hasty and self._has_lost_effect(position, before, run)
             if missed > MOST_MISSED:
                 return None
+        # All moves were taken without a violation. Only a stall can still show.
         if old.stall is None or len(run.moves) > max_length:
             return None
         stall = replace(old.stall, down=old.stall.down - {revived})
@@ -253,7 +256,8 @@ class MoveRemoval(Generic[MessageT]):
     def _accept_if_same_violation(
         self, old: Run[MessageT], run: Run[MessageT], record: _ReplayRecord[MessageT]
     ) -> Run[MessageT] | None:
-        """Record and return ``run`` if it has the violation of ``old``, and is not accepted."""
+        """Record and return ``run`` if it has the violation of ``old``, and the user's baseline
+        does not accept that."""
         if not run.can_replace(old):
             return None
         self._last = record
@@ -294,11 +298,13 @@ def _literal_moves(
         yield from _closest_delivery(
             run, move, sent, lambda candidate: candidate.message == wanted.message
         )
+    # Other servers may lack an event that only one adapter declares.
     elif (custom := as_custom(event)) and custom.name not in run.servers.custom_events:
         return
     elif isinstance(event, ReadRequest):
         if event.id not in run.servers.reads(run.states[node - 1]).pending:
             yield move
+    # The move counts only if adapting it would change nothing.
     elif next(adapted_moves(run, move, sent), None) == move:
         yield move
 

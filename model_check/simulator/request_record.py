@@ -74,6 +74,7 @@ class RequestRecord(Generic[MessageT]):
             self.read_terms[step.node, step.event.id] = self._accepting_term(step, servers)
             self.unanswered |= {(step.node, step.event.id)}
         elif isinstance(step.event, ClientRequest):
+            # Commands that are not of the form v1, v2, ... do not affect the numbering.
             if (number := step.event.command[1:20]).isdecimal():
                 self.last_command = max(self.last_command, int(number))
         elif isinstance(step.event, (ChangeRequest, TransferRequest)):
@@ -130,5 +131,6 @@ class RequestRecord(Generic[MessageT]):
         if isinstance(arrival, Receive):
             if isinstance(arrival.message, InstallSnapshot):
                 self.snapshots[link] = sent
+        # A message of an unknown kind never displaces a real InstallSnapshot.
         elif not isinstance(self.snapshots.get(link, sent).arrival, Receive):
             self.snapshots[link] = sent

@@ -133,6 +133,7 @@ class Run(Generic[MessageT]):
         self.sent: Sequence[SentMessage[MessageT]] = ()
         """The messages that the last move has put in flight."""
         checks = servers.checks if only is None else servers.checks.only(only)
+        # Evaluating the rules takes most of the time, so it is skipped if none is asked for.
         kind = RunChecker if only is None or only in RULES_BY_ID else PropertyChecker
         self.checker = kind(checks, servers.initial)
         """The checker of the steps, with what it remembers of this run."""
@@ -140,6 +141,7 @@ class Run(Generic[MessageT]):
         """The name of the violated property or rule; `TOTALITY` if a server has failed."""
         self.failure: str | None = None
         """The kind of failure, if the run ends with a server that raised, crashed or hung."""
+        # `PROGRESS` names a stall, and `TOTALITY` a server that raises, crashes or hangs.
         self.is_checked = only not in (PROGRESS, TOTALITY)
         """Whether steps are checked. A lack of progress or a failed server shows without checks."""
         self.checks_answers = False
@@ -155,7 +157,9 @@ class Run(Generic[MessageT]):
         self.requests: RequestRecord[MessageT] = RequestRecord()
         self.network = servers.setup.network
         self._observers: dict[type[RunObserver], Any] = {}
+        # `_timers` has the heartbeats on which leases may rest; None if there are no leases.
         self._timers = _CLOCKS.initial() if LeaseExpired in servers.events else None
+        # The servers that were removed from the cluster, if their ids must not be used again.
         self._removed = _IDS.initial()
         self._losable: dict[NodeId, Losable | None] = {
             node: None
@@ -240,6 +244,7 @@ class Run(Generic[MessageT]):
         and the baseline does not accept it."""
         if self.label != other.label or self.is_accepted():
             return False
+        # A limit of availability is a stall under a lasting fault, where no progress is owed.
         if self.stall and self.stall.is_limit:  # as after a feature was turned off
             return False
         return other.steps is None or not self.is_unconvincing or other.is_unconvincing
@@ -322,6 +327,7 @@ class Run(Generic[MessageT]):
             for leader, state in enumerate(self.states, start=1):
                 if state.current_term in last_rounds:
                     yield from self.moves_for(leader, LeaseExpired(last_rounds[state.current_term]))
+            # A lease that this follower has granted still runs, so its timer cannot fire yet.
             if any(receipt[0] == node for receipt in self._timers.received):
                 return
         yield RunMove(node, possible)
@@ -425,6 +431,7 @@ class Run(Generic[MessageT]):
         """Store the new state, send the messages, notify the observers, and check the step."""
         step = self._with_acknowledged(stepped) if self._losable else stepped.step
         self.checker.baseline_monitor.add(step)
+        # With `--against`, the comparison with the earlier build must know the moves so far.
         if base := self.checker.baseline_monitor.base:
             base.follow(self)
         if stepped.failure is not None:

@@ -138,6 +138,8 @@ class RunChecker:
                 return item.name
         for pair in of_pairs:
             view = pair.view(step.after)
+            # A pair property compares one part (view) of two states. It can fail only if that
+            # changed.
             if (
                 view is not (old := pair.view(step.last_observed))
                 and view != old

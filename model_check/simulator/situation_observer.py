@@ -89,6 +89,7 @@ class SituationObserver(RunObserver):
         evidence = run.checker.rules.evidence(node)
         if node not in self._details:
             server_details = [*details.of_server(node, state, evidence, self._led_with.get(node))]
+            # Further details: nearness to an overflow, and the work that waits inside a library.
             if (age := run.servers.setup.age) is not None:
                 server_details += crossings(age, state)
             if not run.servers.is_white_box:

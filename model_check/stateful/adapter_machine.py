@@ -54,6 +54,7 @@ def adapter_machine(
     require_hypothesis()
     from model_check.stateful.of_adapter import OfAdapter
 
+    # If the user has given no sizes, a class may prescribe its own.
     sizes = checked_sizes((servers is SIZES and getattr(command, "fixed_servers", None)) or servers)
     adapter = Adapter(
         command=class_command(command) if isinstance(command, type) else _words(command),

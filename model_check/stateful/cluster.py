@@ -188,9 +188,8 @@ class CheckedCluster:
         since = self.now
         self.occur(leader, RequestTimeout())  # later, it would end the calls of this round
         self.occur(leader, HeartbeatTimeout())
-        if not any(
-            each.origin >= since for each in self.run.pending[-1:]
-        ):  # it relies on what it has sent before
+        # A leader that has sent nothing new relies on what it has sent before.
+        if not any(each.origin >= since for each in self.run.pending[-1:]):
             since = 0
         for server in self.servers:
             if server not in absent and server != leader:
@@ -242,6 +241,8 @@ class CheckedCluster:
         while (name := run.violated) is not None:
             profile = self._choice.profile
             tried = {self._choice.profile: run}
+            # This replays the run under further profiles, which are sets of allowed deviations. It
+            # adopts a profile that clears the violation, and keeps each replay in `tried`.
             self._choice.clears(ViolatingRun(name, partial(self._is_cleared, name, tried)))
             if self._choice.profile == profile:
                 # Shortening must not turn the fault into a harmless one.
@@ -250,6 +251,7 @@ class CheckedCluster:
         return run
 
     def _is_cleared(self, name: str, tried: dict[Profile, Run[Any]], profile: Profile) -> bool:
+        """Whether the run so far, replayed under ``profile``, no longer violates ``name``."""
         if not fits(profile, self._features, self.unobserved):
             return False
         if profile not in tried:

@@ -210,6 +210,7 @@ class OfStep(ClusterSource):
             self.setup = _StepSetup(**given, step=self.step)
 
     def _servers(self, setup: Setup, features: frozenset[str]) -> CoreServers:
+        # Of two drawn features that exclude each other, the first stays.
         on = self.required | features.difference(b for a, b in EXCLUSIVE if a in features)
         return CoreServers(setup, Swarm(features=on, required=self.required), on)
 

@@ -54,6 +54,7 @@ def _groups(servers: range) -> st.SearchStrategy[Group]:
     every = [each for size in range(len(servers)) for each in combinations(servers, size)]
     small = [each for each in every if 2 * len(each) < len(servers)]
     large = every[len(small) :]
+    # Minorities are repeated, so that they outnumber the larger groups more than two to one.
     times = 1 + 2 * len(large) // len(small)
     return st.sampled_from([()] * (len(large) // 2) + sorted(small * times, key=len) + large)
 
@@ -176,6 +177,7 @@ class RaftMachine(RuleBasedStateMachine):
         listed = [
             (server, it) for server in cluster.servers for it in cluster.listed_events(server)
         ]
+        # If the adapter lists events, a third of the ages selects one of them.
         if listed and age % 3 == 2:
             cluster.occur(*listed[age // 3 % len(listed)])
         elif under_way := self.cluster.run.deliverable():
@@ -290,6 +292,7 @@ class RaftMachine(RuleBasedStateMachine):
             self._ask(leader, ReadRequest(0), absent, hops)
 
     @precondition(_takes(LeaseExpired))
+    # 1000 stands for all rounds.
     @rule(last_round=st.sampled_from([1000, 1, 2, 3]))
     def expire(self, last_round: int) -> None:
         """The leases of each leader expire, up to a round."""

@@ -118,6 +118,7 @@ def _check_bug(
         raise BenchFailed(f"conform ended with code {done.exit_code}: {done.complaint}") from None
     seconds = round(done.processor_seconds, 1)
     result = partial(BugResult, library=library, bug=bug, processor_seconds=seconds)
+    # Exit code 0 is a pass, and 1 a finding.
     if done.exit_code == 0:
         return result(outcome="missed", details=[])
     if done.exit_code != 1:

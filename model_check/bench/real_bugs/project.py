@@ -137,6 +137,7 @@ class _Meter:
         request = drawn_request(self._chance, servers, REQUEST_STEPS, SUSPECT)
         self._steps += self._requests.reply_to(request, servers).steps
         try:
+            # User and system time.
             self._seconds = sum(sum(each.cpu_times()[:2]) for each in self._processes)
             memory = sum(each.memory_info().rss for each in self._processes)
         except psutil.NoSuchProcess:

@@ -59,6 +59,7 @@ def compare_trials(trials: Sequence[TrialResult], limit: float) -> SearchCompari
         if trial.failures
         for bug in trial.found_after
     }
+    # For each release and bug: the times by seed without simulation, and those with it.
     times = defaultdict[tuple[str, str], list[dict[int, float | None]]](lambda: [{}, {}])
     for trial in trials:
         for bug, seconds in trial.found_after.items():

@@ -87,6 +87,7 @@ def credited_bug(
     """
     possible = [bug for bug in bugs if bug.fits(settings)]
     fitting = {bug.name for bug in possible if covering(bug.signatures, found)}
+    # The bugs that the run may have met earlier: it has their conditions, and broke their rule.
     earlier = {
         bug.name
         for bug in possible

@@ -137,8 +137,11 @@ class SearchTrial:
             return
         found = {*broken}
         checker = cast(ContinuingChecker, run.checker)
+        # After a violation such as two leaders (`is_corrupted`), correct code may crash or stall,
+        # too.
         if (ending := run.ending) and not checker.is_corrupted:
             found.add(ending)
+        # A property is credited only if no broken rule has led to it.
         if run.label in PROPERTY_NAMES and not checker.broken:
             found.update(checker.baseline_monitor.of_property(run.label))
         for signature in found:

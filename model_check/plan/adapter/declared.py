@@ -66,6 +66,7 @@ class DeclaredSubject(Subject[ReplayedViolation]):
         )
         self.fixed_servers = self.init.fixed_servers
         self.is_unit_test = self.given.adapter.runs_test_class
+        # The servers have sent no message in the self-test, so no search could elect a leader.
         if NO_MESSAGE in self.tested.shortfalls:
             self.why_unsearchable = printable("; ".join(self.init.unconfirmed)) or (
                 f"nothing was searched, since in the self-test {NO_MESSAGE}, and its reply must "
@@ -80,6 +81,7 @@ class DeclaredSubject(Subject[ReplayedViolation]):
             searches = with_scenes(searches, DISKS, depth, self.fixed_servers)
         if KEY_VALUE in self.init.features and searches:
             searches = with_scenes(searches, CLIENTS, depth, self.fixed_servers)
+        # A shipped library has a plan of its own.
         if target.quick_share and not target.has_own_adapter and self.simulates:
             return trimmed(searches, depth, target.quick_share)
         return shortened(searches, self.share_at(depth))

@@ -139,6 +139,7 @@ class _Trials:
     def _trial(self, scenario: Scenario, preset: str) -> list[_Trial]:
         """Return one trial of ``scenario``, or none if no cluster can have its fault. The cluster
         has the ``preset`` if possible, else random settings, else the user's settings."""
+        # If the library refuses the preset, the further attempts draw random settings.
         for attempt in range(MOST_REFUSED_SETTINGS):
             settings = uniform_settings(self._free, self._chance, RANDOM if attempt else preset)
             cluster = self._servers.with_settings(settings) if self._free else self._servers

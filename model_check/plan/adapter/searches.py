@@ -105,6 +105,8 @@ class AdapterSearches:
                 result = self._take_random_runs(
                     search, ignored, deadline, goes_on=goes_on, shortcuts=False
                 )
+                # Control runs stage damage to show that the check can fail. They follow a whole
+                # search.
                 return self._with_controls(result, deadline) if result.has_gone_on else result
             case RandomRuns():
                 take = partial(self._take_random_runs, search, ignored, deadline, goes_on=goes_on)
@@ -112,6 +114,8 @@ class AdapterSearches:
             case PlayedSchedules():
                 setup = setup_for(self.setup, search.bounds, ignored)
                 play = partial(self._play, search, setup, deadline, goes_on=goes_on)
+                # Caching relies on fingerprints, so it needs an adapter that has passed its
+                # self-test.
                 may_cache = search.kinds == ("mutants",) and self.tested.failure is None
                 return self._skipped(search, setup) or (
                     with_shortcuts(play) if may_cache else play(shortcuts=False)
@@ -194,6 +198,7 @@ class AdapterSearches:
         setup = setup_for(self.setup, replace(search.bounds, voters=voters), ignored)
         usual = setup_for(self.setup, self.setup.space.bounds, ignored)
         remark = None
+        # Large runs ask the adapter to raise the library's limits on batches, if it can.
         is_wide = isinstance(search, LargeRuns) and WIDE_LIMITS in self.init.provided
         setup = setup.widened(is_wide)
         usual = usual.widened(is_wide)
@@ -231,6 +236,8 @@ class AdapterSearches:
             if simulated := _simulated_steps(planned, servers):
                 search = SimulationSearch(servers, runs.seed, runs.before_each, simulated)
                 result = runs.result_of(search, goes_on=goes_on)
+                # The adapter has flagged more runs than the checker could replay, so a pass is not
+                # safe.
                 if search.unreplayed_suspects and result.has_gone_on and not result.incomplete:
                     why = "too many suspect runs to replay"
                     remark = "; ".join(filter(None, (remark, why)))

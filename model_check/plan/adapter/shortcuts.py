@@ -54,6 +54,7 @@ def with_shortcuts(
     if shown := shown_nondeterminism(first_failure, FEW_PROCESSES):
         raise shown
     exact = search(shortcuts=False)
+    # Only a whole search without findings leaves open why the first one has failed.
     if exact.findings or exact.incomplete or not exact.size:
         return exact
     try:

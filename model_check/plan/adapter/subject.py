@@ -107,6 +107,7 @@ class AdapterSubject(DeclaredSubject):
     def learn_from(self, other: Self) -> None:
         """Merge what a worker's copy has learnt, including an error of the adapter."""
         super().learn_from(other)
+        # If the copy has shown its first violation, this subject shows no further one.
         self.on_sight = other.on_sight and self.on_sight
         if self.is_deterministic and not other.is_deterministic:
             self.failure = other.failure
@@ -142,6 +143,7 @@ class AdapterSubject(DeclaredSubject):
         the first broken rule that is not allowed.
         """
         counterexample = finding.counterexample
+        # Each pass allows the deviation behind the first breach that is still reported.
         while (first := first_breach(counterexample)) and self.clears(search_finding(first)):
             checker = self._checker_of(counterexample)
             if counterexample.violation.property in self.profile.weakened:
@@ -217,6 +219,7 @@ class AdapterSubject(DeclaredSubject):
             if label := self.tested.failed_step:
                 crash = Signature(TOTALITY, failure_key(label.partition(": ")[2]))
                 self._has_old_crash_in_self_test |= crash in self.base.first_old
+            # Forget the violations that this search has compared.
             self.base.begin(deadline)
         return result
 

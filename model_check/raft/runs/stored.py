@@ -60,6 +60,7 @@ def recorded_runs() -> Mapping[str, tuple[RaftAction, ...]]:
 def _decode(data: dict[str, Any], path: str) -> KeptAction:
     # Unlike a report, the file is no input: any number of a server is accepted.
     action = decode_action(data, path, sys.maxsize)
+    # `choice` selects one of the several outcomes that a most general server's step may have.
     choice = data.get("choice", 0)
     if isinstance(action, Lose):
         return Lose(action.message)

@@ -107,6 +107,7 @@ def _recounted(config: Config, state: NodeState) -> NodeState:
     log = state.log
     role = state.role
     if config.members_on_apply:
+        # A leader appends a configuration only once the one before it is committed.
         previous = log.configuration_index(log.configuration_index(log.last_index) - 1)
         known = max(previous, state.commit_index)
         state = replace(state, commit_index=known, last_applied=known)

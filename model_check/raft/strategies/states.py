@@ -217,6 +217,7 @@ def roles(config: Config, persistent: PersistentState) -> st.SearchStrategy[Role
 def _roles(draw: st.DrawFn, config: Config, persistent: PersistentState, kind: RoleType) -> Role:
     peers = config.peers
     if kind in (Candidate, PreCandidate):
+        # The votes of peers, which with its own must be short of a majority.
         most = len(config.servers) // 2 - 1
         votes = draw(st.frozensets(st.sampled_from(peers), max_size=most)) | {config.id}
         return Candidate(votes) if kind is Candidate else PreCandidate(votes)
@@ -245,6 +246,7 @@ def _reads(draw: st.DrawFn, config: Config, persistent: PersistentState, leader:
         later = st.integers(confirmed + 1, last)
         answered = draw(st.dictionaries(peers, later, max_size=len(config.servers) // 2 - 1))
     committed, _ = _committable(persistent, leader)
+    # Reads of confirmed rounds still wait only if the leader has no commit in its term.
     first = confirmed + 1 if persistent.log.term_at(committed) == persistent.current_term else 1
     rounds = draw(st.lists(st.integers(first, last), max_size=2)) if first <= last else []
     has_transferred = config.transfer and (leader.transferee is not None or draw(st.booleans()))

@@ -328,6 +328,7 @@ def _events(
         ChangeRequest: (changes,),
     }
     used = [kind for kind in added if is_used(config, kind)]
+    # A quarter of the events are those of extensions.
     if used and draw(st.integers(0, 3)) == 3:
         kind = draw(st.sampled_from(used))
         event: Event = draw(st.builds(kind, *added[kind]))

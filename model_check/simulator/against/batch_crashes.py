@@ -90,6 +90,7 @@ def evidence_for_crash(
 ) -> OldEvidence | None:
     """Return why a ``crash`` within a batch is old; None if it is new, or no such crash. ``check``
     is called before each move."""
+    # Go on only if the base survives the run, and its last step has a batch.
     usual = _CrashReplay(crash, base, check).outcome() if crash.checked == TOTALITY else None
     if not (usual and isinstance(usual, tuple)):
         return None

@@ -103,6 +103,7 @@ class BatchComparison:
             if (excess := self._excess(sizes)) == 0:
                 break
             low, high = (low, value - 1) if excess > 0 else (value + 1, high)
+            # The geometric mean suits a range that spans several orders of magnitude.
             value = isqrt(low * high)
         return False
 

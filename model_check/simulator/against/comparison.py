@@ -178,6 +178,7 @@ class BaseComparison:
         """Whether a server of the base can have this violation without a new bug's message: it was
         seen there, is a known bug, or breaks a rule after another was broken."""
         signature = occurrence.signature
+        # A condition such as "after VOTE-ONCE" says that the run has broken that rule earlier.
         is_later = any(condition.startswith(AFTER) for condition in signature.needs)
         return occurrence.is_of_one_server and (
             kind_of(signature) in self.first_old

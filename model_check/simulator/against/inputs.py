@@ -64,6 +64,7 @@ class InputReplay:
         moves = occurrence.moves
         node = occurrence.moves[-1].node
         live, self._live = self._live, None
+        # Go on with the servers that were fed earlier, unless they have failed or were closed.
         if inputs and inputs.run.failure is None and self._base.is_open(inputs.run.servers):
             run = inputs.run.copy() if inputs.run is live else inputs.run.resume()
         elif base := self._base.like(occurrence.servers):
@@ -76,6 +77,7 @@ class InputReplay:
         for move in own:
             possible = move if move.sent_message else possible_event(run, move)
             found = violations_by(run, [possible] if possible else [])
+            # The other servers do not take part, so the messages that this one sends are dropped.
             run.links.discard(run.sent)
         self._live = run
         return FedServers(run, inputs.taken | {node: len(moves)}, found)

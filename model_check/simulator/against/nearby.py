@@ -109,6 +109,7 @@ class NearbySearch:
     def finds(self, base: Servers[Any], steps: int, *, is_literal: bool) -> bool:
         """Return whether the base shows the violation within about ``steps`` steps. ``is_literal``
         says that the base could take exactly the moves of the run."""
+        # If the base took the same moves, it lacks no message, and only its own work is varied.
         delivers = not is_literal or self.occurrence.stall is not None
         limit = steps
         for number in range(LITERAL_TRIES if is_literal else MOST_TRIES):
@@ -153,6 +154,7 @@ class NearbySearch:
         replay.shows_violation()
         run = replay.run
         node = self.occurrence.moves[-1].node
+        # `early` has the messages that only the changed build sends in the last step.
         if run.failure is not None or not (early := self._last_sent - _last_sent(run)):
             return False
         start = len(run.moves)
@@ -225,6 +227,7 @@ class _VariedReplay(TolerantReplay):
         chance = self._chance
         position = self._position
         nodes = self._ends_of(move)
+        # A strict try inserts moves until the very same message exists, not just a similar one.
         is_strict = chance.random() < 0.2
 
         def is_possible() -> bool:

@@ -139,6 +139,7 @@ class TolerantReplay:
         if occurrence.signature.violates == TOTALITY and self.is_literal:
             return bool(found)  # a change may reword a panic, or move it to another file
         if occurrence.stall:
+            # This sets `run.stall` if the base misses a goal of the fault-free phase.
             self.healed()
             return self.run.stall is not None and _may_stand_for(self.run.stall, occurrence.stall)
         return any(map(occurrence.is_like, found))
@@ -209,6 +210,7 @@ def _may_stand_for(old: Stall, new: Stall) -> bool:
         return True
     if old_consequence == new_consequence:
         return old.promise == new.promise
+    # A follower that lags or does not apply can also be why a lesser goal is missed.
     return new_consequence is not None and old.key in ("not-caught-up", "not-applied")
 
 

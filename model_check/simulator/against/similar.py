@@ -111,11 +111,13 @@ class SimilarRuns:
         occurrence = replay.occurrence
         if self._is_found_near(replay, NEARBY_STEPS if replay.is_literal else FIRST_STEPS):
             return "similar run"
+        # The base has survived the very same moves, so the violation is probably new.
         if is_unexpected and replay.is_literal:
             new_run = self._shortened_if_new(occurrence)
             if new_run is not None:
                 self.new_runs.setdefault(new_run[0].label, new_run)
                 return None
+        # Sample the repetitions of occurrences that were old before; see the module's docstring.
         effect = None if replay.is_literal else self._effect_of(occurrence)
         earlier = self._repetitions.setdefault(effect, Counter())
         alike = [old for old in earlier if old.covers(occurrence.signature)]
@@ -211,6 +213,7 @@ class SimilarRuns:
         evidence = evidence_by(replay, presumes=self._presumes)
         if evidence or self._is_found_near(replay, NEARBY_STEPS):
             return "presumed" if evidence == "presumed" else "similar run"
+        # A crash of the base, or other batch sizes, may hide the violation there.
         may_be_masked = replay.run.failure is not None
         if changed := self._changed.like(short.servers):
             batches = BatchComparison(short, replay.run.servers, changed, self._deadline.check)

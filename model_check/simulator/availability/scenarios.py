@@ -50,6 +50,7 @@ class Scenario(NamedTuple):
             or not (leader := RunningCluster(run).leader())
         ):
             return None
+        # The scenario calls the leader 1, so that server and the real leader swap numbers.
         actual = {node: node for node in run.nodes} | {1: leader, leader: 1}
         reached = [actual[node] for node in run.nodes if node not in self.lagging]
         for event in (NEW_COMMAND, HeartbeatTimeout()) if self.lagging else ():
@@ -81,6 +82,7 @@ def _both_ways(links: Iterable[tuple[NodeId, NodeId]]) -> LastingFault:
 def directed_scenarios(nodes: range) -> Iterator[Scenario]:
     """Yield the scenarios that are known to stall some Raft, the most telling first."""
     last = nodes[-1]
+    # The leader, or a follower, can send but receives nothing.
     for deaf in 1, last:
         yield Scenario(LastingFault(cut=tuple((node, deaf) for node in nodes if node != deaf)))
     yield Scenario(LastingFault(server=("fast-clock", last)), (last,), (last,))

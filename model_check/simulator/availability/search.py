@@ -88,6 +88,7 @@ class LastingFaultSearch(Generic[MessageT]):
         failed server. It ends early if failed servers waste too much time."""
         for servers, scenario in trials:
             healing = self._try(servers, scenario)
+            # A promise of the library that the brief phase cannot judge gets a full-length phase.
             if healing.undecided != NO_START and why_promised(servers, scenario.fault):
                 self.promised.add(scenario)
                 if healing.undecided and not self.inconclusive_reason:
@@ -140,6 +141,7 @@ class LastingFaultSearch(Generic[MessageT]):
             self.survived[scenario.fault.kind] += 1
         if not run.failure or run.label in self._seen:
             return
+        # A crash is to be reported, so the comparison with the base may take its costly steps.
         if base := run.checker.baseline_monitor.base:
             base.is_thorough = True
         if is_known(run.label, run.servers.setup.ignored):
@@ -201,6 +203,7 @@ class LastingFaultSearch(Generic[MessageT]):
     ) -> bool:
         """Whether the change, and not chance, makes ``scenario`` stall."""
         old = base.servers_like(servers)
+        # The builds cannot be compared. The stall then counts as new if progress is owed.
         if old is None or _faults_of(old) != _faults_of(servers):
             return not stall.is_limit
 

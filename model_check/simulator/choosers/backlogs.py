@@ -151,6 +151,7 @@ class BacklogEnvironment(Environment[MessageT]):
             super().notice(step, count)
         if after.commit_index <= before.commit_index:
             return
+        # The server has installed a snapshot beyond what it had committed.
         if isinstance(step.event, Receive) and after.log.snapshot_index > before.commit_index:
             if not self._paused and chance.random() < AT_SNAPSHOT:
                 self._begin(node, ("pause", *chance.sample(_AFTER_SNAPSHOT, 2)))
@@ -163,6 +164,7 @@ class BacklogEnvironment(Environment[MessageT]):
         nodes = self.run.nodes
         members = members_in(self.run.states[leader - 1].log)
         voters = members.voters if members else nodes
+        # Of two voters, neither can be spared.
         spare = [node for node in nodes if len(voters) > 2 or node not in voters]
         if leader in spare and chance.random() < 0.5:
             self._begin(leader, chance.choice(_LEADER_EPISODES))
@@ -221,7 +223,7 @@ class BacklogEnvironment(Environment[MessageT]):
             self._choose(leader)
         elif action == "compact":
             yield from run.moves_for(leader, Compact(run.states[leader - 1].commit_index))
-        else:
+        else:  # "change", or an "append", which sometimes becomes a change
             is_change = self._kinds["change"] and (
                 action == "change" or self._chance.random() < 0.2
             )

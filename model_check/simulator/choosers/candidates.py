@@ -15,6 +15,12 @@ from model_check.simulator.servers import MessageT
 from raft_ref import ContactLost, ElectionTimeout, Follower, Leader, NodeId, QuorumCheck
 from raft_ref.event_kinds import EnvironmentEvent
 
+RAREST_SHARE = 0.4
+"""The share of the elections whose candidate is the server with the rarest timeout."""
+
+LOST_CONTACT_SHARE = 0.85
+"""The share of the elections before which the voters lose contact with their leader."""
+
 
 def election_moves(
     run: Run[MessageT],
@@ -33,10 +39,10 @@ def election_moves(
         return
     rivals = chance.sample(others, chance.randint(1, len(others)))
     candidate = max(rivals, key=lambda rival: _prospects(run, rival, reached_by(rival)))
-    if chance.random() < 0.4:
+    if chance.random() < RAREST_SHARE:
         timeouts = (RunMove[MessageT](other, ElectionTimeout()) for other in others)
         candidate = min(timeouts, key=frequency).node
-    voters = reached_by(candidate) if chance.random() < 0.85 else ()
+    voters = reached_by(candidate) if chance.random() < LOST_CONTACT_SHARE else ()
     yield from campaign_moves(run, candidate, voters, chance)
 
 

@@ -41,6 +41,9 @@ class ClientEnvironment(SceneEnvironment[MessageT]):
             yield from self._recover()
 
     # --- scenes ----------------------------------------------------------------------------------
+    # `_moves_of` performs an action, and `_do` also delivers its messages. `_split` cuts some
+    # servers off from the rest, and `_cut` has the links that are down. `_replace_by` elects a
+    # server. Messages on a cut link are held back in `run.delayed`.
 
     def deposed_leader(self, old: NodeId) -> ChosenMoves[MessageT]:
         """A leader is cut off, takes writes and reads, and is replaced. Then it gets replies from
@@ -81,6 +84,7 @@ class ClientEnvironment(SceneEnvironment[MessageT]):
         states = self.run.states
         others = self._others(old)
         if self._happens(0.6):
+            # The leader keeps a bare quorum, so that the other followers lag.
             self._split(others[len(self.run.nodes) // 2 :])
             yield from self._write(old, self._chance.randint(0, 1))
         for _ in range(self._chance.choice((1, 2, 2))):
@@ -156,6 +160,7 @@ class ClientEnvironment(SceneEnvironment[MessageT]):
         known = {*self.run.delayed}
         yield from self._write(leader, 2, in_turn=True)
         yield from self._do(Do.HEARTBEAT, leader)
+        # These requests will let the leader commit the first two writes, but not the later ones.
         first = [it for it in self.run.delayed if it not in known and it.link[1] in others]
         yield from self._write(leader, self._chance.randint(1, 2), in_turn=True)
         yield from self._do(Do.HEARTBEAT, leader)
@@ -163,6 +168,7 @@ class ClientEnvironment(SceneEnvironment[MessageT]):
         yield from map(delivery_of, first)
         yield from self.exchange()
         yield from self._do(Do.COMPACT, leader)
+        # Either the snapshot arrives at once, or it is held back until the follower has caught up.
         if self._happens(0.5):
             self._cut = cut - muted
             for _ in range(2):
@@ -202,6 +208,7 @@ class ClientEnvironment(SceneEnvironment[MessageT]):
         write again: once its call fails, its timeout ends, or it meets a new leader."""
         follower, other = self._others(leader)[:2]
         taker = leader if self._happens(0.4) else follower
+        # The event by which a client's wait for its answer ends; None if the adapter has none.
         wait = self.run.servers.custom_events.get(CLIENT_WAIT)
         yield from self._do(Do.HEARTBEAT, leader)
         self._cut = frozenset((node, taker) for node in self._others(taker))
@@ -255,6 +262,7 @@ class ClientEnvironment(SceneEnvironment[MessageT]):
         argument = "number" if at_locks else None
         for kind in self.run.servers.custom_events.values():
             is_pause = kind.arms and kind.name not in DISK_EVENTS
+            # Skip variants of standard events (`like`), and events that a state must offer first.
             if is_pause and kind.argument == argument and not (kind.like or kind.listed_only):
                 number = self._chance.randint(0, kind.max) if at_locks else None
                 yield from self.run.moves_for(node, kind.event(number))

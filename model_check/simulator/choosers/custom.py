@@ -77,6 +77,7 @@ class CustomEventMixer(Generic[MessageT]):
             self._enabled_offers = {
                 kind.name for kind in kinds if chance.random() < kind.weight / 2
             }
+            # A `listed_only` event is possible only while a server's state offers it.
             if free := [kind for kind in kinds if not kind.listed_only]:
                 weights = [kind.weight for kind in free]
                 self._enabled = chance.choices(free, weights, k=chance.choice(SUBSET_SIZES))

@@ -35,6 +35,7 @@ MOST_REPEATED = 4
 Repair: TypeAlias = Literal["none", "restart", "part", "whole"]
 """How far a damaged server is repaired before the next election."""
 _REORDERED = "reordered_completions"
+"""The name of the fault in which a disk reports a write before older ones."""
 
 DiskScene: TypeAlias = Callable[["DiskEnvironment[MessageT]"], ChosenMoves[MessageT]]
 """Yields the moves that prepare an operation in a new cluster."""
@@ -81,6 +82,9 @@ class DiskEnvironment(SceneEnvironment[MessageT]):
     """Whether a long fault goes on, although its end is due."""
 
     # --- scenes ----------------------------------------------------------------------------------
+    # `_moves_of` performs an action, and `_do` also delivers its messages. `_split` cuts some
+    # servers off from the rest, and `_cut` has the links that are down. `_replace_by` elects a
+    # server. Messages on a cut link are held back in `run.delayed`.
 
     def vote(self) -> ChosenMoves[MessageT]:
         """The target votes or campaigns, while the requests of a rival in that term are late."""
@@ -179,6 +183,7 @@ class DiskEnvironment(SceneEnvironment[MessageT]):
         if goes_on and self._happens(0.4):  # a wrong recovery may show only in the next append
             yield from self._go_on_in_quorum()
             yield from self._do(Do.RESTART, self.target)
+        # The state machine has restarted from its own stored state, or is a store that can be read.
         elif storage_of(self.run.states[self.target - 1]).resumed_at is not None or (
             goes_on and self.run.servers.checks.key_value
         ):
@@ -233,6 +238,7 @@ class DiskEnvironment(SceneEnvironment[MessageT]):
         self._paused_server = None
         yield from self._hold_back_from(self.target)
         yield from self.run.moves_for(self.target, fault)
+        # `damaged_from` is 0 unless the server has reported damage.
         self.has_struck = storage_of(self.run.states[self.target - 1]).damaged_from > 0
         if self.has_struck and not isinstance(fault, Restart):
             yield from self.exchange()
@@ -290,6 +296,7 @@ class DiskEnvironment(SceneEnvironment[MessageT]):
         for kind, node in self._operation:
             yield from self._do(kind, node)
         self._paused_server = None
+        # Of the events that the server offers, take the last that reorders its writes.
         for declared, argument in run.servers.offered(run.states[target - 1])[::-1]:
             if _REORDERED in faults_caused_by([declared.name]):
                 yield from run.moves_for(target, declared.event(argument))

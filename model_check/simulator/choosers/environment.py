@@ -73,6 +73,12 @@ one of them. With the lowest, the call stays open through elections."""
 _LEADER_EVENTS = "heartbeat", "read", "compact", "change", "transfer"
 """The kinds of events among which a rare step of a leader is sought."""
 
+ELECTION_CHANCE = 0.7
+"""The probability that an election comes next, if the cluster is quiet and has no leader."""
+
+MUTED_SHARE = 0.7
+"""The share of a server's messages in flight that the reaction ``mute`` delays."""
+
 
 class Environment(NetworkChooser[MessageT]):
     """Chooses the moves of ``run``. The caller takes them, and reports each step to `notice`.
@@ -119,6 +125,7 @@ class Environment(NetworkChooser[MessageT]):
         """Go on with other rates."""
         self._rates = rates
         self._due_rate = self._chance.choice(DUE_RATES) if self.run.servers.custom_events else 0
+        # An activity without events, such as a partition, is not in `_kinds`, and always possible.
         self._activities = [name for name in rates.weights if self._kinds.get(name, True)]
         self._weights = [*accumulate(rates.weights[name] for name in self._activities)]
 
@@ -162,7 +169,7 @@ class Environment(NetworkChooser[MessageT]):
             return delay(self.run, [sent]) if draw() < rates.delay else iter([delivery_of(sent)])
         if not deliverable and writing and draw() < rates.delivery:
             return run.moves_for(self._chance.choice(writing), WriteCompleted())
-        if not deliverable and self._leader() is None and draw() < 0.7:
+        if not deliverable and self._leader() is None and draw() < ELECTION_CHANCE:
             return self._elect()
         timeout = None if deliverable else overdue_timeout(run, run.nodes, self._cut)
         if timeout and draw() < RETRY_CHANCE:
@@ -215,6 +222,7 @@ class Environment(NetworkChooser[MessageT]):
         if isinstance(step.event, ReadRequest) and isinstance(step.after.role, Leader):
             self._plan_resending(step.node)
         moments = [*self._moments(step)]
+        # A commit is the moment to test whether the leader counts its quorum correctly.
         is_testable = "committed" in moments and may_miscount(self.run, step.node)
         if is_testable and self._chance.random() < NEAR_QUORUM_SHARE:
             self._counting = step.node
@@ -352,8 +360,10 @@ class Environment(NetworkChooser[MessageT]):
             yield from self._moves_for_rarest(filter(None, [self._draw_event(reaction, node)]))
         elif reaction == "mute":
             outgoing = (sent for sent in self.run.deliverable() if sent.link[0] == node)
-            yield from delay(self.run, [sent for sent in outgoing if self._chance.random() < 0.7])
-        else:
+            yield from delay(
+                self.run, [sent for sent in outgoing if self._chance.random() < MUTED_SHARE]
+            )
+        else:  # "cut_off" or "depose"
             self._split([node, *self._chance.sample(others, self._draw_companion_count())])
             for _ in range(self._chance.randrange(4) if node in self._leaders() else 0):
                 # Entries that the cut-off leader appends will conflict with the next leader's log.

@@ -67,6 +67,9 @@ class GuaranteeEnvironment(SceneEnvironment[MessageT]):
         return nodes[first:] + nodes[:first]
 
     # --- scenes ----------------------------------------------------------------------------------
+    # `_moves_of` performs an action, and `_do` also delivers its messages. `_split` cuts some
+    # servers off from the rest, and `_cut` has the links that are down. `_replace_by` elects a
+    # server. Messages on a cut link are held back in `run.delayed`.
 
     def each_leads(self, order: Sequence[NodeId]) -> ChosenMoves[MessageT]:
         """Each server leads in turn, and all others store its command."""
@@ -112,6 +115,7 @@ class GuaranteeEnvironment(SceneEnvironment[MessageT]):
         self.down = frozenset({old})
         loss = run.servers.custom_events.get(_POWER_LOSS)
         for node in order:
+            # Prefer a power loss with its greatest argument to a plain restart.
             yield from run.moves_for(node, loss.event(loss.max or None) if loss else Restart())
         yield from self._replace_by(new := self._most_recent(order[1:]))
         yield from self._do(Do.READ, new)
@@ -150,6 +154,7 @@ class GuaranteeEnvironment(SceneEnvironment[MessageT]):
         leader = order[0]
         follower = order[-1]
         run = self.run
+        # The leader hears no later acknowledgement, so a snapshot beyond this index must be sent.
         acknowledged = self._state(leader).log.last_index
         muted = frozenset({(follower, leader)})
         for _ in range(_MOST_STORE_WRITES if run.servers.checks.key_value else _MOST_WRITES):
@@ -208,6 +213,7 @@ class GuaranteeEnvironment(SceneEnvironment[MessageT]):
         log = self._state(follower).log
         later = log.between(log.snapshot_index, log.last_index)
         yield from self._read_as_leader(follower)
+        # The read shows the snapshot's contents only if no command has followed the snapshot.
         is_read = self._reader == follower and not any(entry.payload for entry in later)
         self.is_reached = log.snapshot_index > held and (is_read or self.shows_contents)
         for node in (leader, follower) if Restart in self.run.servers.events else ():
@@ -228,6 +234,7 @@ class GuaranteeEnvironment(SceneEnvironment[MessageT]):
         arguments = range(kind.max + 1) if kind.argument else [None]
         own = [kind.event(each, NEW_COMMAND) for each in arguments]
         plain = [NEW_COMMAND] * 2
+        # Each form alone, then the first form after plain writes, and around them.
         for batch in *([each] for each in own), [*plain, own[0]], [own[0], *plain, own[0]]:
             for event in batch:
                 yield from run.moves_for(leader, event)

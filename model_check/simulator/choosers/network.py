@@ -58,6 +58,7 @@ class NetworkChooser(Generic[MessageT]):
         run = self.run
         chance = self._chance
         drawn: list[SentMessage[MessageT]] = []
+        # Half are held-back messages. The others are duplicates, or else messages in flight.
         for old in filter(None, (run.delayed, run.delivered or run.deliverable())):
             drawn += chance.choices(old[-chance.choice((6, 20, 60, len(old))) :], k=count // 2)
         return [*map(delivery_of, drawn)]
@@ -74,6 +75,7 @@ class NetworkChooser(Generic[MessageT]):
         if chance.random() < 0.25:
             self._cut = frozenset(link for link in permutations(nodes, 2) if chance.random() < 0.3)
             return
+        # Half of the time, the minority includes a leader.
         first = chance.choice((chance.random() < 0.5 and leaders) or nodes)
         self._split([first, *chance.sample(nodes, self._draw_companion_count())])
         if chance.random() < 0.35:  # Cut only the links from `first`, or only the links to it.

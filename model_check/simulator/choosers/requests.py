@@ -62,6 +62,7 @@ def random_event(
         return ClientRequest(last_command) if is_repeated and last_command else NEW_COMMAND
     if kind is Compact:
         first, last = state.log.snapshot_index + 1, state.log.last_index
+        # Mostly compact at the commit index; otherwise at any index, even an uncommitted one.
         is_any = chance.random() < 0.35 or state.commit_index < first
         return Compact(chance.randint(first, max(first, last)) if is_any else state.commit_index)
     if kind is ChangeRequest:

@@ -47,11 +47,13 @@ def returning_leader(environment: ScriptedEnvironment[MessageT]) -> ChosenMoves[
     def is_replicated() -> bool:
         return run.states[parts.helpers[0] - 1].log == run.states[parts.first - 1].log
 
+    # The isolated leader appends five entries. They reach only a minority, with the witness.
     yield from perform((Do.ELECT(old), Do.SYNC(), Do.ISOLATE(old), *[Do.PROPOSE(old)] * 5))
     yield from perform((Do.SPLIT_MINORITY(), Do.HEARTBEAT(old, stabilize=False)))
     yield from environment.exchange(until=is_replicated)
     environment.requests_time_out = False
     environment.parts = parts._replace(helpers=parts.helpers[::-1])  # the witness has the entries
+    # A rival overwrites them. The old leader wins again, and then gets the witness's replies.
     yield from perform((Do.ISOLATE(witness), Do.ELECT(new), Do.PROPOSE(new), Do.SYNC()))
     yield from perform((Do.ELECT(old), Do.SPLIT_MINORITY(), Do.PROPOSE(old), Do.HEARTBEAT(old)))
     yield from perform((Do.CONNECT(), Do.RELEASE_ALL(witness), Do.HEARTBEAT(old)))

@@ -33,6 +33,7 @@ class SceneEnvironment(ScriptedEnvironment[MessageT]):
         return delay(self.run, [sent for sent in self.run.deliverable() if sent.link[0] == node])
 
     def _do(self, kind: Do, node: NodeId) -> ChosenMoves[MessageT]:
+        """Yield an action, and then deliveries until the cluster is quiet."""
         yield from self._moves_of(kind, node)
         yield from self.exchange()
 

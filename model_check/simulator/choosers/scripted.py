@@ -234,6 +234,8 @@ class ScriptedEnvironment(Environment[MessageT]):
         for _ in range(2):
             for other in self._reached_by(node):
                 leads = other in self._leaders()
+                # A leader needs two quorum checks to step down, since the first may still find a
+                # quorum.
                 for event in (
                     [QuorumCheck()] * 2 if leads else end_of_contact(run, other, self._chance)
                 ):

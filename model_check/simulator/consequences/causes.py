@@ -57,6 +57,7 @@ def routine_rules(servers: Servers[MessageT], before_each: Callable[[], None]) -
 
     driver = GoalDriver(run, take)
     with suppress(RunEnded):
+        # Term 0 accepts a candidacy in any term.
         driver.start_election(1, driver.others(1), 0)
         driver.ask(1, driver.others(1))
         for event in (ClientRequest("v1"), ReadRequest(0)):
@@ -96,6 +97,7 @@ def rules_to_blame(
         all(_is_incidental(rule, () if after_corruption else routine) for rule in rules)
         for rules in broken_in_other_runs
     )
+    # The violation is itself a broken rule. Only its last breach counts.
     if own := [breach for breach in breaches if breach.rule.id == name][-1:]:
         # The other rules imply COMMIT-STABLE, so a step that keeps them all is not at fault.
         is_implied = name == "COMMIT-STABLE" and in_same_steps(own, breaches, ()) == own
@@ -116,9 +118,11 @@ def rules_to_blame(
             sources = [breach for breach in earlier if not breach.rule.serves_liveness]
         # Only one source is taken, so that this finding cannot merge two causes.
         found = [*sources[:1], *own] if sources else in_same_steps(own, breaches, routine)
+    # A violated safety property, or a crash or a stall that follows from one.
     elif name in SAFETY_VIOLATIONS or (after_corruption and not occurs_alone):
         # The rules do not imply correct answers to clients.
         found = avoidable or ([] if name == CLIENT_ANSWERS else [*needed])
+    # A crash or a stall that needs no breach is a bug of its own.
     elif occurs_alone and not are_liveness_rules(breach.rule.id for breach in avoidable[:1]):
         found = []
     else:

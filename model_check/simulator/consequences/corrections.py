@@ -50,6 +50,7 @@ def stand_ins(step: MonitoredStep) -> Iterator[MonitoredStep]:
     places."""
     start = from_durable_state(step).before
     for proposed in _proposals(step, start):
+        # A step that no longer applies an entry must not advance `last_applied` to it.
         applied = (it.index for it in proposed.outputs if isinstance(it, Apply | Restore))
         last = max([start.last_applied, *applied])
         yield _with_state(proposed, last_applied=min(step.after.last_applied, last))

@@ -118,6 +118,7 @@ def needed_breaches(
     faults = _faults(breach for breach in breaches if not (own and breach.rule.id == name))
     if not faults:
         return own
+    # None, or the action number and the name of an earlier violation, such as two leaders.
     corruption = earlier_corruption(run.initial, steps, checker)
     if name in RULES_BY_ID:
         earlier = [fault for fault in faults if fault[0].action < len(steps)]

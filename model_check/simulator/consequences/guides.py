@@ -156,6 +156,7 @@ def _guide_steps(
                 event=action.event if isinstance(action, Occur) else None,
                 source=step.node if sent is None else sent.source,
                 kind=_message_kind(message),
+                # A message is looked up as the rules see it, and then in the library's own form.
                 origin=origins.get(message, origins.get(sent, 0)),
                 raises_term=after.current_term > before.current_term,
                 elects=becomes_leader(before, after),
@@ -203,6 +204,7 @@ def guide_for(actions: tuple[RaftAction, ...]) -> Guide:
         moments.append(Moment(action, node, states[node], outcome))
         states[node] = outcome.state
     shape = ClusterShape(core.count, len(bug.bounds.initial_voters))
+    # If the mutant has no `ContactLost` event, its run lacks those timeouts.
     is_literal = "contact_lost" in events_of(bug.bounds.features)
     return Guide(
         tuple(_guide_steps(moments, core_steps(moments))), shape, min(bug.expected), is_literal
@@ -319,6 +321,7 @@ class GuideFollower(Generic[MessageT]):
             driver.ask(node, helpers)
         if step.stores is not None and step.event is None:
             driver.replicate(source, node, self._last_indexes[step.stores])
+        # Entries are named by steps, and only the steps that were already taken have an index.
         if step.commits is not None and step.commits < len(self._last_indexes):
             if driver.leads(node):
                 driver.commit(node, helpers, self._last_indexes[step.commits])

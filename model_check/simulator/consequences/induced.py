@@ -22,6 +22,7 @@ def induced_breaches(
     """Return the induced ones among ``breaches``, each with its *source*: the breach in the step
     that has sent the last reply with a wrong term to its server."""
     initial, steps, checker = recorded
+    # The first breach of each step, and the steps whose replies have a wrong term, corrected.
     firsts = {breach.action: breach for breach in reversed(breaches)}
     corrected = {
         number: true

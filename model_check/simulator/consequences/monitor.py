@@ -60,6 +60,7 @@ class ConsequenceChecker(RunChecker):
         bug_rules: frozenset[str],
         forbidden: Set[str] = frozenset(),
     ) -> None:
+        # Only the rules of this bug, of the forbidden bugs and of the baseline are evaluated.
         checked = {*bug_rules, *forbidden, *(entry.violates for entry in checks.baseline)}
         checker = replace(checks.checker, ignored=frozenset(RULES_BY_ID) - checked)
         super().__init__(replace(checks, checker=checker, promises=frozenset()), initial)

@@ -101,6 +101,7 @@ class RepairedRun:
         is_faulty = any((number, rule) in self._repaired for rule in broken)
         for proposed, is_synchronous in self._proposals(planned, is_faulty=is_faulty):
             step = self._completed(recorded, proposed, is_synchronous=is_synchronous)
+            # After an error of the server's disk, a repair must add no outdated messages.
             if storage_of(step.before).has_error and _outdated(step) - _outdated(recorded):
                 continue  # the rules would take them for messages that a failed write has delayed
             monitor = self._monitor.copy()

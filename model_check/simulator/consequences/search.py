@@ -55,6 +55,9 @@ FAULT_FREE_SHARE = 0.3
 """The share of the steps that count towards the allowance for fault-free phases. All steps count if
 the bug breaks only liveness rules."""
 
+SAME_DISKS_SHARE = 0.6
+"""The share of the resumed runs in which the same disks stay slow."""
+
 
 @dataclass
 class _Bucket(Generic[MessageT]):
@@ -130,6 +133,7 @@ class ConsequenceSearch(Generic[MessageT]):
         self._step_limit = steps
         untried_guides = [*reversed(self._guides)]
         guided_share = GUIDED_SHARE * LONG_GUIDE / (LONG_GUIDE + self._extra_length)
+        # A bug in the choice of members first gets one scripted attempt for each cluster size.
         untried_sizes = [*stale_members.SIZES] if stale_members.RULE in self._bug_rules else []
         while self.steps + self.charged_steps < self._step_limit:
             before = self.steps
@@ -174,6 +178,7 @@ class ConsequenceSearch(Generic[MessageT]):
         run may have more servers, and other actions between the steps of the guide."""
         chance = self._chance
         shape = guide.shape
+        # A cluster of one or two servers is enlarged more often than others.
         if is_varied and chance.random() < (0.25 if shape.servers > 2 else 0.6):
             # Some bugs need quorums that hardly overlap.
             count = max(shape.servers, chance.choice((3, 4, 5, 5)))
@@ -192,6 +197,7 @@ class ConsequenceSearch(Generic[MessageT]):
         )
         is_literal = guide.is_literal and not (is_varied and chance.random() < 0.3)
         guide_follower = GuideFollower(driver, strategies.order, is_literal=is_literal)
+        # How often an election is followed by a command, and a strategy comes before a step.
         request_rate = chance.choice((0, 0.5, 1)) if is_varied else 0
         insertion_rate = chance.choice((0, 1, 2)) / (len(guide.steps) + 1) if is_varied else 0
         for guide_step in guide.steps:
@@ -223,7 +229,7 @@ class ConsequenceSearch(Generic[MessageT]):
         bucket.visits += 1
         run, slow = chance.choice(bucket.runs)
         driver, strategies = self._resume(
-            run, slow if chance.random() < 0.6 else self._draw_slow_disks(run)
+            run, slow if chance.random() < SAME_DISKS_SHARE else self._draw_slow_disks(run)
         )
         self._play_strategies(driver, strategies, chance.randrange(5))
 

@@ -30,6 +30,7 @@ def split_by_stale_members(driver: GoalDriver[Any]) -> None:
     _elect(driver, first, [second, *others])
     for follower in second, *others:
         driver.inform(first, follower, driver.state(first).commit_index)
+    # The first leader appends entries that nobody else gets, and that are then overwritten.
     for _ in nodes:
         driver.occur(first, NEW_COMMAND)
     _elect(driver, second, others)
@@ -55,6 +56,7 @@ def _remove(driver: GoalDriver[Any], leader: NodeId, server: NodeId, peers: list
     """Let ``leader`` remove ``server`` with these ``peers``, perhaps by a joint configuration."""
     goal = Members(last_members(driver.state(leader).log).voters - {server})
     features = driver.run.servers.checks.checker.features
+    # A joint configuration takes two changes: one to enter it, and one to leave it.
     for _ in range(2):
         if driver.leads(leader) and last_members(log := driver.state(leader).log) != goal:
             driver.occur(leader, change_towards(goal, log, features))

@@ -212,6 +212,7 @@ class Strategies(Generic[MessageT]):
         nodes = [node for node in self._run.nodes if node not in estimator.leaders()[-1:]]
         drawn = self._chance.choices(nodes or self._run.nodes, k=self._chance.choice((1, 2, 2)))
         node = max(drawn, key=self._could_win)
+        # With term 0, the first candidacy will do, even if other servers are in later terms.
         term = self._next_term() if self._happens(0.9) else 0
         self._elect(node, term, delivers_votes=self._happens(0.85))
         if self._driver.leads(node) and self._happens(0.7):
@@ -310,6 +311,7 @@ class Strategies(Generic[MessageT]):
         possible learn of each change, so the others may still form a quorum of their own."""
         if (leader := self._draw_leader()) is None:
             return
+        # A server with an asynchronous disk is not made the sole voter.
         min_peers = 0 if disk_of(self._state(leader)) is None else 1
         order = self.order(leader)
         goal = Members(frozenset({leader, *order[: self._chance.randint(min_peers, 1)]}))
@@ -361,6 +363,7 @@ class Strategies(Generic[MessageT]):
 
     def _repeat_message(self) -> None:
         if recent := self._recent_messages():
+            # A delivery goes to the message's receiver, so the move's server is not used.
             self._take_and_deliver(RunMove(0, None, self._chance.choice(recent)))
 
     def _trigger_bug(self) -> None:
@@ -408,4 +411,5 @@ def trigger_of(driver: GoalDriver[MessageT], move: RunMove[MessageT]) -> Hashabl
     and how the event's term and entry relate to the server's own."""
     event = move.event if move.sent_message is None else move.sent_message.arrival
     assert event is not None
+    # The fifth field of a situation, the server's pending work, is left out.
     return situation_of(state_class_at(driver.run, move.node), driver.state(move.node), event)[:4]

@@ -81,6 +81,7 @@ class ViolationStrategies(Strategies[MessageT]):
         node = min(
             missing_votes, key=lambda server: missing_votes[server] + 1.5 * self._chance.random()
         )
+        # The server lacks the entry only on its disk, and is still short of votes.
         if (
             not estimator.lacks_commit(self._state(node).log)
             and missing_votes[node]

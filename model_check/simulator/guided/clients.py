@@ -33,14 +33,17 @@ class ClientSearch(ContinuingSearch[MessageT]):
             order = chance.sample(run.nodes, len(run.nodes))
             environment.parts = ServerParts.in_order(order, len(order))
             environment.follow(environment.play([*islice(scenes, SCENES_IN_A_RUN)]), random_moves=1)
+            # The limit 0 lets the run last exactly as long as its script.
             yield NextRun(environment, 0, steps)
 
     def _scenes(self) -> Iterator[Scene[MessageT]]:
         kind: type[ClientEnvironment[MessageT]] = ClientEnvironment
+        # A scene that is listed twice is played twice as often.
         scenes: list[Scene[MessageT]] = [kind.deposed_leader, kind.new_leader] * 2
         scenes += kind.forwarded_write, kind.retried_write, kind.restarts, kind.lagging_follower
         scenes += [kind.slow_state_machine] * 2
         kinds = self._servers.custom_events.values()
+        # The servers can be paused amid a request: an event arms a pause, not a disk fault.
         if any(each.arms and each.name not in DISK_EVENTS for each in kinds):
             scenes += [kind.overtaken_request] * 2
         if "snapshots" in self._servers.checks.checker.features:

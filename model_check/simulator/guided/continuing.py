@@ -85,6 +85,7 @@ class ContinuingChecker(RunChecker):
         promises = self.newly_broken_promises(step)
         if not (violated or broken or promises):
             return None
+        # The baseline is the user's list of accepted findings, which are not reported.
         baseline_monitor = self.baseline_monitor
         new = [
             signature
@@ -169,6 +170,7 @@ class ContinuingSearch(GuidedSearch[MessageT]):
         """Keep a run for extension, but seldom if it has met an accepted finding that other runs
         can avoid, because its baseline entry ``needs`` a condition such as a restart."""
         baseline_monitor = environment.run.checker.baseline_monitor
+        # `seen_in_raft` has the indexes of the baseline's entries that this run has met.
         is_avoidable = any(
             baseline_monitor.baseline[entry].needs for entry in baseline_monitor.seen_in_raft
         )
@@ -237,6 +239,7 @@ class ContinuingSearch(GuidedSearch[MessageT]):
         # Skip ignored labels, and new kinds of crashes beyond the limit on their number.
         if is_known(label, self._servers.setup.ignored.union(self.witnesses.keys() - {label})):
             return
+        # An old cluster starts at a high term or index, which makes a run harder to read.
         is_old = run.servers.setup.age is not None
         complexity = len(earlier), is_old, len(run.moves) if run.stall is None else run.stall.begins
         if label not in self._complexities or complexity < self._complexities[label]:

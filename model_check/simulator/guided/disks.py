@@ -119,6 +119,7 @@ class DiskSearch(ContinuingSearch[MessageT]):
         done = _resumed(prepared)
         yield done, done.operate(points)
         chance.shuffle(points)
+        # Crashes that leave a torn disk come first.
         for is_torn, point in sorted(points, key=lambda each: not each[0])[:MOST_CRASHES]:
             for restart in self._restarts(servers):
                 is_odd = is_torn or restart != Restart()
@@ -130,6 +131,7 @@ class DiskSearch(ContinuingSearch[MessageT]):
         yield from self._errors(prepared)
         if kind := servers.custom_events.get(CRASH_IN_WRITE):
             yield from self._crashes_in_writes(prepared, kind)
+        # A replaced tail has the most writes, so there each write is also lost in turn.
         if scene is DiskEnvironment.conflict and disk_of(prepared.run.states[prepared.target - 1]):
             for kind in (it for it in _causing(servers, "write_errors") if it.argument):
                 yield from self._lost_writes(self._environment(servers), kind)
@@ -142,6 +144,8 @@ class DiskSearch(ContinuingSearch[MessageT]):
         yield prepared, prepared.conflict(may_grow=False)
         if prepared.run.violated is not None:
             return
+        # The event's argument encodes a call and an effect: call * effects + effect. Here the
+        # effect is 0: the write is lost.
         for number in range(0, kind.max + 1, DISK_EVENTS[kind.name].effects):
             failed = _resumed(prepared)
             yield failed, failed.fail(kind.event(number))
@@ -191,6 +195,8 @@ class DiskSearch(ContinuingSearch[MessageT]):
         kinds = [it for it in servers.custom_events.values() if it.arms and it.name in DISK_EVENTS]
         long = [kind for kind in kinds if not kind.argument]
         for kind in (it for it in kinds if it.argument and it.name != CRASH_IN_WRITE):
+            # The argument encodes a call and an effect, as in `_lost_writes`. If there are many
+            # calls, only every `stride`-th fails.
             effects = DISK_EVENTS[kind.name].effects
             stride = 1 + kind.max // effects // MOST_CALLS_IN_TURN
             start = chance.randrange(stride) if stride > 1 else 0
@@ -250,6 +256,7 @@ def _resumed(environment: DiskEnvironment[MessageT]) -> DiskEnvironment[MessageT
 
 
 def _has_faults(servers: Servers[MessageT]) -> bool:
+    # An adapter declares `START` if a disk error can stop its servers.
     return START in servers.custom_events or bool(faults_caused_by(servers.custom_events))
 
 
@@ -268,6 +275,7 @@ def _written_by_hand(servers: Servers[MessageT], *, arms: bool) -> list[EventDec
         kind
         for kind in kinds
         if kind.arms == arms
+        # Names with "raft." are the standard events that raft-ref itself defines.
         and not (kind.name.startswith("raft.") or kind.listed_only or kind.roles)
         and kind.like in (None, "restart")
         and kind.argument != "server"

@@ -36,6 +36,8 @@ from raft_ref import NodeId, ReadRequest, Restart
 RESTORED_SNAPSHOT = "the contents of an installed snapshot"
 _THRESHOLD = "raft.snapshot_threshold"
 """The option of a setting that counts the applied entries between a server's snapshots."""
+_NEVER = 99
+"""A threshold that no scene reaches, so that the server takes no snapshot by itself."""
 
 
 class _Scene(NamedTuple):
@@ -93,6 +95,7 @@ def _scenes(servers: Servers[Any]) -> Iterator[_Scene]:
     """Yield the scenes for which the servers have the events and features."""
     kind = GuaranteeEnvironment
     nodes = range(1, len(servers.initial) + 1)
+    # The leaders are 1, n, n - 1, ..., 2, so that each scene has another one.
     for first, leader in zip(nodes, (1, *nodes[:0:-1]), strict=True):
         yield _Scene("commits by each majority", partial(kind.majority, first=first), leader)
     yield _Scene("a leader in a minority", kind.minority)
@@ -102,15 +105,15 @@ def _scenes(servers: Servers[Any]) -> Iterator[_Scene]:
     if ReadRequest in servers.events:
         yield _Scene("a read at a leader that lacks the last commit", kind.early_read)
     if "snapshots" in servers.checks.checker.features:
-        yield _Scene("a snapshot of applied entries", kind.late_snapshot, thresholds=(2, 99))
+        yield _Scene("a snapshot of applied entries", kind.late_snapshot, thresholds=(2, _NEVER))
         newer = "a follower with a newer snapshot than its leader"
         yield _Scene(newer, kind.outdated_snapshot, thresholds=(5, 2))
         if servers.checks.key_value:
-            yield _Scene(RESTORED_SNAPSHOT, kind.restored_snapshot, thresholds=(3, 99))
+            yield _Scene(RESTORED_SNAPSHOT, kind.restored_snapshot, thresholds=(3, _NEVER))
     own = servers.custom_events
     for name in filter(own.__contains__, COMMANDS):
         script = partial(kind.own_commands, kind=own[name])
-        yield _Scene(COMMANDS[name], script, thresholds=(99, 99))
+        yield _Scene(COMMANDS[name], script, thresholds=(_NEVER, _NEVER))
     if DEAD_CONNECTIONS in own:
         yield _Scene("dead connections", partial(kind.dead_connections, down=0))
         yield _Scene("a peer that never answers", partial(kind.dead_connections, down=1))
@@ -131,7 +134,9 @@ def _scenes_of_choices(servers: Servers[Any]) -> Iterator[_Scene]:
         yield _Scene("short reads", kind.each_leads, choice=(SHORT_READS, "true"))
     if SEND_BUFFER in options and (large := servers.custom_events.get(LARGE_COMMAND)):
         script = partial(kind.own_commands, kind=large)
-        yield _Scene("short sends", script, thresholds=(99, 99), choice=(SEND_BUFFER, "16384"))
+        yield _Scene(
+            "short sends", script, thresholds=(_NEVER, _NEVER), choice=(SEND_BUFFER, "16384")
+        )
 
 
 def _moves(environment: GuaranteeEnvironment[Any], scene: _Scene) -> ChosenMoves[Any]:

@@ -93,6 +93,9 @@ LARGE_RUN_SCALE = 0.2
 _NO_EFFECT = ReadLost, NotLeader, ChangeRefused, Released, BrokenPromise, TimerUnobserved
 """The outputs that do not count as an effect of an event, such as refusals."""
 
+NEW_RATES_SHARE = 0.6
+"""The share of the extensions that draw new rates of faults and requests."""
+
 
 @dataclass(kw_only=True)
 class SearchCoverage:
@@ -273,7 +276,7 @@ class GuidedSearch(Generic[MessageT]):
         key, kept = min(drawn, key=lambda entry: self._rarity.count(entry[0]))
         self._rarity.add(key)
         environment = kept.with_run(kept.run.resume())
-        if chance.random() < 0.6:
+        if chance.random() < NEW_RATES_SHARE:
             environment.set_rates(draw_rates(chance))
         return environment, int(EXTENSION_SHARE * self._length)
 
@@ -295,12 +298,14 @@ class GuidedSearch(Generic[MessageT]):
         idle = 0
         situations = run.observer(SituationObserver)
         step: MonitoredStep | None = None
+        # `until` is 0 for a large run.
         scale = self.custom_event_scale * (1 if until else LARGE_RUN_SCALE)
         mixer = CustomEventMixer(run, self._chance, partial(self._frequency, run), scale)
         while coverage.steps < (hard_limit if environment.is_in_episode else until):
             self._before_each()
             taken = len(run.moves)
             discovery = None
+            # The burst, if the run is to have one, must end before the run does.
             fits = 0 < burst < until - coverage.steps
             if fits and step and (event := burst_event(step, self._chance)):
                 moves = burst_moves(run, step.node, event, burst - 1)
@@ -327,6 +332,7 @@ class GuidedSearch(Generic[MessageT]):
             if idle == MOST_IDLE:
                 coverage.skipped += max(0, until - coverage.steps)
                 return
+            # Large runs (`until` is 0) and very long runs are not kept.
             if (
                 discovery is not None
                 and until

@@ -82,12 +82,14 @@ class ChangeGoals:
         if ChangeRequest not in self._run.requests.asked:
             return
         old = last_members(self._run.states[leader - 1].log)
+        # The leader has accepted the last request, so the next stage begins.
         if self.asked.members not in (None, old):
             self.asked = AskedChanges(self.asked.then)
         demands = () if self.asked.stage == "done" else self._demands(leader, old, up)
         if demand := next((candidate for candidate in demands if candidate.changes), None):
             key, words, changes, then = demand
             last = self.asked.last
+            # After a refusal, the next of the possible changes is offered.
             turn = changes.index(last) + 1 if last in changes else 0
             self.asked = self.asked._replace(members=old, then=then)
             yield UnmetGoal(

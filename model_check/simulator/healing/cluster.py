@@ -98,6 +98,7 @@ class RunningCluster:
             state = self.state(node)
             if self.is_on_apply or isinstance(state.role, Leader):
                 deciding.append(self.members(node))
+            # Configurations in the uncommitted part of the log may still take effect.
             first = state.commit_index if self.is_on_apply else newest.commit_index
             later = state.log.entries[max(0, first - state.log.snapshot_index) :]
             deciding += (entry.members for entry in later if entry.members)

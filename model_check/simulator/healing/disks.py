@@ -52,12 +52,14 @@ def repairs(run: Run[MessageT], nodes: Iterable[NodeId]) -> Iterator[RunMove[Mes
     for node in sorted(nodes):
         state = run.states[node - 1]
         due = filter(None, map(as_custom, run.servers.due(state)))
+        # `is_armed` says that a later call to the storage is set to fail.
         is_failing = storage_of(state).is_armed or any(it.name == DISK_RECOVERS for it in due)
         if recovery and is_failing:
             yield from run.moves_for(node, recovery.event())
         storage = storage_of(run.states[node - 1])
         if storage.has_error and (storage.has_stopped or not run.servers.recovers_from_errors):
             yield from run.moves_for(node, Restart())
+        # A long wait lets the timeouts pass that end the faults of clocks and connections.
         for kind, _ in run.servers.offered(run.states[node - 1]):
             if kind.name == LONG_WAIT:
                 yield from run.moves_for(node, kind.event())

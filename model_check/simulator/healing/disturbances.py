@@ -70,6 +70,7 @@ class Disturbance(Generic[MessageT]):
         kinds = [self._random_requests]
         if len(run.nodes) > 1:
             kinds += [self._lagging_server] * 2
+            # This kind is added only if the servers support changes.
             kinds += [self._request_during_change] * (ChangeRequest in run.servers.events)
         if RunningCluster(run, frozenset({self._leader})).has_quorums():
             kinds += [self._failing_leader] * 2

@@ -131,6 +131,7 @@ def _awaited_snapshot(
     run = cluster.run
     log = cluster.state(leader).log
     sent = run.requests.snapshots.get((leader, node))
+    # No snapshot was sent, or the server has caught up.
     if sent is None or cluster.state(node).log.term_at(log.last_index) == log.last_term:
         return None
     later = run.moves[sent.origin :]

@@ -130,6 +130,7 @@ class Goals(RunningCluster, Generic[MessageT]):
         self._notice_contents(step)
         if isinstance(step.event, ClientRequest) and asked.last_index is None:
             self._asked = asked._replace(last_index=step.before.log.last_index)
+        # A leader without no-ops may be unable to see that a follower lags; see `_when_idle`.
         elif (
             isinstance(step.event, HeartbeatTimeout)
             and step.after.current_term == asked.term
@@ -168,6 +169,7 @@ class Goals(RunningCluster, Generic[MessageT]):
         calls = [(node, call) for node in sorted(self.up) for call in open_calls(self.state(node))]
         if not calls:
             return None
+        # The key of a baseline entry for an open call ends with the name of the promise.
         known = {entry.key.rpartition("/")[2] for entry in baseline}
         node, (promise, call) = min(calls, key=lambda found: found[1].promise.name in known)
         return UnmetGoal("call-open", f"{call} does not end at S{node}", promise=promise)
@@ -181,6 +183,7 @@ class Goals(RunningCluster, Generic[MessageT]):
         command = UnmetGoal(
             "command-refused", f"the leader S{leader} accepts no command", leader, NEW_COMMAND
         )
+        # A transfer that has begun is finished before any other goal.
         if self._transfer.asked.target is not None and not self._transfer.asked.is_done:
             yield from self._transfers(leader)
         yield from self._when_idle(leader, command)
@@ -254,6 +257,7 @@ class Goals(RunningCluster, Generic[MessageT]):
         """The first committed command that a server is known not to have applied."""
         state = self.state(node)
         applied = self._applied[node]
+        # If the adapter does not report `last_applied`, only this phase's outputs tell.
         if "last_applied" not in self._checker.unobserved:
             applied = state.last_applied
         elif not applied:
@@ -279,6 +283,7 @@ class Goals(RunningCluster, Generic[MessageT]):
         for node in () if "applied" in self._checker.unobserved else sorted(members):
             if max(self._applied[node], self.state(node).log.snapshot_index) <= base:
                 yield UnmetGoal("not-applied", f"S{node} does not apply entry {base + 1}")
+        # A command that any member's state machine shows must not be lost at another.
         shown = [self._contents.get(node, ()) for node in sorted(members)]
         applied = [it for it in self._commands if any(it in each for each in shown)]
         for node, contents in zip(sorted(members), shown, strict=True):

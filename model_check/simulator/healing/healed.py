@@ -159,6 +159,7 @@ class RunHealer(Generic[MessageT]):
             # When comparing with an earlier build (the base), try the stall there: a new bug may
             # have the signature of an old one.
             return baseline_monitor.base.repeats(signature, run.stall)
+        # An earlier stall needs no more conditions, or falls under the same baseline entry.
         return run.label in self._ignored or any(
             earlier.covers(signature) or entries & covering(baseline_monitor.baseline, earlier)
             for earlier in self._stalls
@@ -197,6 +198,7 @@ class RunHealer(Generic[MessageT]):
         """Take the moves of a `Disturbance` up to the first violation, and return the server that
         has failed in it, if any."""
         disturbance = Disturbance(run, leader, self._chance)
+        # A disturbance is short, so an adapter's custom events come at twice the usual rate.
         for move in CustomEventMixer(run, self._chance, scale=2).mixed(disturbance.moves):
             self._before_each()
             run.take(move)

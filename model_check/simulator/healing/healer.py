@@ -125,8 +125,9 @@ class PhaseHealer(Generic[MessageT]):
             self._run, self._goals, self._linked, pulling
         )
         self._unmet = NO_LEADER
+        """The goal that was last found unmet."""
         self._is_endless = False
-        """The goal that was last found unmet, and whether an endless exchange had to be cut off."""
+        """Whether an endless exchange had to be cut off."""
         if run.network != "fifo":
             self._run.links.discard([*run.pending, *run.delayed])
         self._limits = RecoveryLimits(self._run)
@@ -410,9 +411,11 @@ class PhaseHealer(Generic[MessageT]):
             take = partial(self._take_unless_circular, start, met, timed_out)
             end = stabilize(run, self._timers.turns, limit=self._limits.moves, take=take)
         if end is Stabilized.LIMIT:
+            # If the servers append entries without end, that is a finding at once.
             if self._limits.is_overgrown(self._events):
                 self._is_endless = True
                 raise GoalMissed(UnmetGoal("log-grows", LOGS_GROW))
+            # Otherwise the exchange is cut off, at the cost of a period.
             self._periods_left = self._periods_left - 1
             self._is_endless = True
             counts = Counter(exemptions.arrived(run.moves[start:]))
@@ -474,6 +477,7 @@ class PhaseHealer(Generic[MessageT]):
         if self._stalled and self._goals.leader() != self._stalled[0]:
             raise _Deposed
         self._goals.notice(step)
+        # A server that has got over an error of its disk gets the whole time again.
         is_repaired = storage_of(step.before).has_error and not storage_of(step.after).has_error
         if self._limits.makes_progress(step, move.sent_message) or is_repaired:
             self._restart_time_limit()

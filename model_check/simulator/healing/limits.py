@@ -65,6 +65,8 @@ class RecoveryLimits:
         # them one election: allow two elections, and one more for each term that a server lags.
         self.periods = PERIODS + entries + draining + count * (2 + min(terms, LARGE))
         """The number of periods without progress after which the cluster has stalled."""
+        # Each server gets 60 moves, 10 for each entry, and in a large cluster 4 for each queued
+        # item.
         self.moves = count * (60 + 10 * entries + (4 * queued if self._is_large else 0))
         """The number of deliveries and writes without progress after which an exchange of messages
         is cut off."""

@@ -93,6 +93,8 @@ def heal(
         healing = PhaseHealer(start, *given).result(ends_at_cycle, is_reported)
         if not (pulling := exemptions.possibly_pulling(healing.run)):
             return healing
+        # Messages of unknown kinds may be fetches. The stall counts only if it recurs when these
+        # servers are assumed to pull.
         healer = PhaseHealer(run.resume(), *given, pulling=pulling)
         again = healer.result(ends_at_cycle, is_reported)
         undecided = None if again.run.violated else exemptions.UNKNOWN_KINDS

@@ -135,6 +135,7 @@ class PhaseTimers(Generic[MessageT]):
         nodes = self._contacts.heard - self._contacts.certain
         if leader is not None and QuorumCheck not in run.servers.events:
             nodes.add(leader)
+        # If followers may pull, a non-member may use its timer to look for the leader.
         if leader is not None and not run.requests.direction.pushes:
             nodes |= self._goals.up - self._goals.members(leader).servers - self._contacts.heard
         return sorted(nodes & self._goals.up)

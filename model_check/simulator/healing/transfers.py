@@ -43,12 +43,14 @@ class TransferGoal:
         if self.asked.is_done:
             return
         if isinstance(event, TransferRequest):
+            # The leader has refused if it neither notes a target nor sends anything.
             is_refused = isinstance(role, Leader) and role.transferee is None and not run.sent
             must_accept = run.servers.is_white_box and TransferRequest in run.requests.accepted
             self.asked = AskedTransfer(event.target, is_refused and not must_accept)
         elif isinstance(event, ElectionTimeout):
             self.asked = AskedTransfer()
         elif step.node == self.asked.target:
+            # A voter has refused the target, which only a library may do.
             is_declined = (
                 not run.servers.is_white_box
                 and isinstance(event, Receive)

@@ -55,6 +55,7 @@ class RealTicks:
 
     def notice(self, move: RunMove[Any], step: MonitoredStep) -> None:
         """Draw another election timeout for each new term, role or campaign of the server."""
+        # A pre-candidate that begins another round of pre-votes keeps its role and its term.
         asks = move.event and self._run.sent and isinstance(step.after.role, PreCandidate)
         if asks or _changes_role(step) or step.before.current_term != step.after.current_term:
             self._random = self._chance.randrange(RANDOM_RANGE)
@@ -96,6 +97,7 @@ class ScheduledTimers:
         if phase % HEARTBEAT_TICKS == 0:
             yield from request_timeouts(run, self._node)
             yield HeartbeatTimeout()
+        # The remaining timers fire once in each election timeout.
         if phase:
             return
         state = run.states[self._node - 1]

@@ -42,6 +42,7 @@ def _useless_leader(
     healthy: RunningCluster, fault: LastingFault, steps: Sequence[MonitoredStep]
 ) -> Mechanism | None:
     """Recognize a faulty leader that stays in office."""
+    # The faulty servers that have led throughout these steps.
     leaders = {*RunningCluster(healthy.run).leaders()} - healthy.up
     leaders -= {step.node for step in steps if not isinstance(step.before.role, Leader)}
     terms = {*map(healthy.term, healthy.up)}

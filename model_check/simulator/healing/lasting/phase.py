@@ -124,6 +124,7 @@ class _Phase(Generic[MessageT]):
         self._steps: list[MonitoredStep] = []
         self._is_endless = False
         """Whether messages are left over from the last tick, so that they now take time."""
+        # Whether the adapter has an event by which its disk begins to return errors.
         self._takes_errors = DISK_FAILS in run.servers.custom_events
 
     def result(self, timeouts: int) -> Healing[MessageT]:
@@ -150,6 +151,7 @@ class _Phase(Generic[MessageT]):
             if now == middle:  # only the second half explains a stall
                 self._steps = []
                 overflows = len(run.links.overflows)
+        # A link that is not cut has overflowed in the second half.
         has_lost = not {*self._fault.cut}.issuperset(run.links.overflows[overflows:])
         if has_lost or last_busy > middle:  # the losses or the delays may be to blame
             return self._ended(run, exemptions.FULL_LINK if has_lost else NEVER_QUIET)
@@ -192,6 +194,7 @@ class _Phase(Generic[MessageT]):
             term = cluster.term(leader)
             commands = self._commands.setdefault((leader, term), _Commands(now))
             terms = sum(map(cluster.term, self._run.nodes))
+            # Some term has changed while the cluster was idle, so the idle time is extended.
             if now >= commands.due and commands.terms not in (None, terms):
                 commands.terms = None
                 commands.due = now + CONTESTED_TIMEOUTS * TIMEOUT_TICKS
