@@ -33,6 +33,7 @@ func Main(config Config, start func(s *Server) (Raft, error)) {
 		fmt.Fprintln(os.Stderr, "This program is an adapter, which only raft-ref can build and run: use `raft-ref conform` or `go test`.")
 		os.Exit(2)
 	}
+	// The world starts one process only to learn the Config, and the types of any gRPC services.
 	if setup.Describe > 0 {
 		link.Send(link.Messages, messages.Services())
 		report(protocol.Report{Description: config.describe(setup.Describe)})
@@ -147,6 +148,8 @@ func (r Raft) answer(request protocol.Request) {
 	case protocol.CompareAndSet:
 		var hasSet bool
 		if hasSet, err = r.CompareAndSet(ctx, command, request.Expected); hasSet {
+			// The value without its padding says that the key was set. An empty one says that it
+			// was not.
 			answer.Value = request.Value[:protocol.ValueLength]
 		}
 	case protocol.ReadAll:

@@ -25,6 +25,8 @@ func reportRecovered(value any) {
 	named := func(name string) int {
 		return slices.IndexFunc(stack, func(frame scheduler.Frame) bool { return frame.Function == name })
 	}
+	// In the stack, recovery is the function that has called recover, and start the one that
+	// panicked.
 	recovery, start := named("runtime.gorecover")+1, named("runtime.gopanic")+1
 	if recovery == 0 || start <= recovery {
 		return

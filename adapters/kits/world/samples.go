@@ -86,6 +86,7 @@ func (s *sampler) takeSample() {
 	case !next.isTorn:
 		s.reportState(next)
 		s.reportApplied(next.applied)
+	// Only the commit index of a torn sample is reported, as a sign of progress.
 	default:
 		if commit := *cmp.Or(next.commit, new(int64)); s.tornCommit == nil || *s.tornCommit != commit {
 			s.tornCommit = &commit
@@ -111,6 +112,8 @@ func (s *sampler) read(into *sample) {
 	if s.raft.State != nil {
 		state := s.raft.State()
 		into.term, into.commit = optionalInteger("State.Term", state.Term), optionalInteger("State.Commit", state.Commit)
+		// nil means "not given", unless the adapter has shown a vote before. It then means "no
+		// vote".
 		if state.VotedFor != nil || into.term != nil && s.reported.vote != nil {
 			into.vote, err = inspect.Vote(state.VotedFor, s.server.addresses)
 			check("State.VotedFor", err)

@@ -22,16 +22,21 @@ const mostSearched = 16 << 20
 func (d *Disk) TearRecord(seed uint64) (losses Losses, err error) {
 	defer onIOError(func(problem error) { err = problem })
 	random, isTorn := rand.New(rand.NewPCG(seed, 1)), false
+	// live is the file, and synced its copy from the last sync. Of that copy, h.Kept bytes have
+	// outlasted any truncation since, and h.Allocated is the size without the appended bytes.
 	losses = d.changeUnsynced(func(name string, live, synced content, h header) (loss Loss) {
 		if !h.IsResized {
 			h.Kept, h.Allocated = synced.size(), synced.size()
 		}
 		size := live.size()
 		from, to := synced.dataEnd(h.Kept), live.dataEnd(size)
+		// Only one file is torn. It must hold state, have an append of two bytes or more, and
+		// neither have replaced another by a rename nor have had a failed sync.
 		if isTorn || h.IsAtomic || h.HasDropped || to-from < 2 || !isStore(name, live.head(min(to, sector*8))) {
 			return Loss{}
 		}
 		cut := from + 1 + random.Int64N(to-from-1)
+		// Two times in three the file ends at the cut. Otherwise zeros fill it up to its old size.
 		if live.resize(cut); random.IntN(3) > 0 {
 			size = min(size, max(cut, h.Allocated))
 		}
@@ -78,6 +83,7 @@ func (d *Disk) Corrupt(seed uint64, text string) (words string, err error) {
 	if len(holders) > 0 {
 		from = bytes.LastIndex(data, []byte(text))
 	}
+	// Find the next byte that may go bad, wrapping around, and then take up to four in a row.
 	for turns := 0; isSpared(data[from]); from, turns = (from+1)%len(data), turns+1 {
 		if turns == len(data) {
 			return "", nil

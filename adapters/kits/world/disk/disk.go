@@ -209,6 +209,8 @@ func (d *Disk) receive(data []byte) {
 	case data[0] == failedMark:
 		d.receiveFailure(data[1:])
 	case (d.isWatched || Kind(data[0]) == Paused) && d.OnChange != nil:
+		// The bytes are the kind, IsTearable, four of Site, and then the file's path; see
+		// Change.encoded.
 		d.OnChange(Change{Kind(data[0]), d.shortened(string(data[6:])), data[1] != 0, binary.NativeEndian.Uint32(data[2:])})
 	}
 }

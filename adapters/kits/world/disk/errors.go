@@ -134,6 +134,7 @@ func count(calls Calls) *strike {
 		own.number, own.calls = fault.Number, 0
 	}
 	own.calls++
+	// late is negative while calls still pass, 0 for the one that fails, and positive after it.
 	switch late := own.calls - 1 - fault.Passing; {
 	case fault.Number == 0 || late < 0 || late > 0 && !fault.IsLong:
 		return nil
@@ -230,6 +231,7 @@ func (d *descriptor) failWrite(c *wall.Call) syscall.Errno {
 	if c.Trap == syscall.SYS_WRITE || c.Trap == syscall.SYS_PWRITE64 {
 		data = c.Buffer()
 	}
+	// A file counts as a logger's by its first write, or by this one if it was never synced.
 	if d.nextErrors[Writes] == 0 && (!mayFail(Writes) || c.Args[countAt] == 0 || d.file.isLog || !d.file.isSynced && isLogLine(data)) {
 		return 0
 	}
@@ -259,6 +261,7 @@ func Try(calls Calls, call func()) (err error) {
 		link.Send(link.Disk, []byte{asksMark})
 	}
 	s := count(calls)
+	// A write or a sync that fails may still take effect, but a read may not.
 	isDone := s == nil || s.Effect != NoEffect && calls != Reads
 	if isDone && call != nil {
 		Sparing(call)

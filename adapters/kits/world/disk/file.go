@@ -101,16 +101,21 @@ func (f *file) resized(from, to int64) {
 	if !h.IsResized {
 		h.IsResized, h.Kept, h.Allocated = true, synced.size(), synced.size()
 	}
+	// Kept is the synced bytes that no truncation has removed, and Allocated the size without
+	// appends.
 	h.Kept, h.Allocated = min(h.Kept, to), min(h.Allocated, to)
 	if to > from {
 		h.Allocated = to
 	}
+	// The header lies at the start of the copy, where a power loss finds it after this process is
+	// gone.
 	content{synced.descriptor, 0}.write(h.bytes(), 0)
 	touch(f.live.descriptor)
 }
 
 // replaces records that this new file was renamed over the one of a descriptor. In the lenient
 // model, a power loss then leaves the old content or the new.
+// That model is the one of older releases; see Settings.IsLenient.
 func (f *file) replaces(descriptor int) {
 	old := content{descriptor, 0}
 	if replaced := files[status(descriptor).Ino]; replaced != nil {
@@ -134,6 +139,7 @@ func (f *file) keep(pages span) {
 	synced, size := f.openSynced(), f.live.size()
 	defer synced.close()
 	allocated := synced.size()
+	// A new size goes through the journal, and so makes the earlier changes of names durable too.
 	if size != allocated || f.header.IsResized {
 		keepNamesUpTo(f.namesBefore)
 	}
@@ -144,6 +150,7 @@ func (f *file) keep(pages span) {
 		content{synced.descriptor, 0}.write(f.header.bytes(), 0)
 	}
 	kept := span{min(pages.from, allocated), pages.to}
+	// Runs that an older release has saved rely on that.
 	if settings.IsFirstModel {
 		kept = everything
 	}
@@ -184,6 +191,7 @@ func (f *file) sync(d *descriptor, pages span) syscall.Errno {
 	}
 	f.users++ // another goroutine may close it meanwhile
 	defer f.release()
+	// s is the injected fault that fails this sync, or nil.
 	s := strikes(Syncs)
 	known := d.knownFailures
 	syncing(d.path, func() {

@@ -29,12 +29,14 @@ type inheritance struct {
 
 // Kill prepares the files for the next life, after one has ended without a power loss.
 func (d *Disk) Kill() (err error) {
+	// In the runs that older releases have saved, a kill makes everything durable.
 	if d.control.IsLenient {
 		return d.KeepAll()
 	}
 	defer onIOError(func(problem error) { err = problem })
 	changes := readList[*nameChange](filepath.Join(d.root, namesFile))
 	d.hasDropped, d.inherits = false, len(changes) > 0
+	// needed lists what must stay in the directory of the synced copies. All else there is removed.
 	needed, inherited := []string{namesFile}, []inheritance{}
 	inherit := func(path, name string, info os.FileInfo) error {
 		inode := info.Sys().(*syscall.Stat_t).Ino
@@ -57,6 +59,7 @@ func (d *Disk) Kill() (err error) {
 		return nil
 	}
 	check(d.walk(inherit))
+	// A file that an unsynced removal or rename has replaced may come back, with its own changes.
 	for _, c := range changes {
 		saved := filepath.Join(d.root, c.Saved)
 		if needed = append(needed, c.Saved); c.Saved != "" && must(os.Lstat(saved)).Mode().IsRegular() {

@@ -84,6 +84,7 @@ func toRead(name string) string {
 // toCreate returns the path for a call that may create a file. A real file of that name is the data
 // of a real server, so it does not count.
 func toCreate(name string) string {
+	// A real file that the server has read must keep its content, so it needs a private copy.
 	if isShared(name) || readReally[name] && isReal(name) && !adoptFile(name) {
 		refuseChange(name)
 	}

@@ -1,6 +1,10 @@
 // This file keeps the changes of names that no sync has made durable. ext4 and XFS write them to one
 // journal, so a power loss undoes the latest ones. With Settings.ReordersNames it may undo any of them,
 // but keeps the order of those that concern one name.
+//
+// A server's process notes each creation, rename and removal here, and to keep one is to make it
+// durable. After a power loss, the world, the parent process, reads that list and undoes some. The
+// settings IsLenient and IsFirstModel select the milder disks of older releases, for their saved runs.
 
 package disk
 
@@ -65,12 +69,15 @@ func beginNameChange(kind Kind, names ...string) *nameChange {
 	change := &nameChange{Kind: kind, Number: lastNameChange}
 	for _, name := range names {
 		resolved := withoutLinks(name)
+		// A change outside the private files cannot be undone.
 		if resolved == "" || settings.IsLenient && resolved != path.Clean(name) {
 			resolved, change.isDurable = name, true
 		}
 		change.Names = append(change.Names, resolved)
 		change.Dirs = append(change.Dirs, inodeOf(private(path.Dir(resolved))))
 	}
+	// A further link preserves the file that is about to lose its name. A directory cannot be
+	// linked.
 	if kind != Create {
 		saved := syncedDir + "/unlinked-" + strconv.Itoa(change.Number)
 		if err := syscall.Link(private(names[0]), saved); err == nil {
@@ -219,6 +226,8 @@ func keepNames(isKept func(*nameChange) bool) {
 // undoable returns the changes that are not kept, and on which no kept one depends.
 func (s Settings) undoable(changes []*nameChange, isKept func(*nameChange) bool) (rest []*nameChange) {
 	var kept []string
+	// A kept change keeps all earlier ones, or with ReordersNames those on the same path, or above
+	// or below it.
 	isPinned := func(name string) bool {
 		return slices.ContainsFunc(kept, func(other string) bool {
 			return !s.ReordersNames || isWithin(name, other) || isWithin(other, name)
@@ -251,10 +260,13 @@ func (d *Disk) loseNames(random *rand.Rand, isSpared func(string) bool) (losses 
 		return nil
 	}
 	changes := readList[*nameChange](list)
+	// keeps is the chance of each change to survive.
 	keeps := []float64{0, 0, 0.3, 0.5, 1}[random.IntN(5)]
 	if d.LosesAll && !model.IsLenient {
 		keeps = 0
 	}
+	// These are the changes that even ext4 and XFS could lose, which keep the names of a synced
+	// file.
 	commonlyLost := model.undoable(changes, func(c *nameChange) bool { return c.IsFileSynced })
 	for _, c := range slices.Backward(model.undoable(changes, func(c *nameChange) bool {
 		return random.Float64() < keeps || isSpared != nil && isSpared(d.shortened(c.Names[0]))

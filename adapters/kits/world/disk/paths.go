@@ -22,6 +22,8 @@ const sysOpenat2, sysFaccessat2, sysFchmodat2 = 437, 439, 452
 const linkPrefix = "/proc/self/cwd/" + filesDir
 
 var (
+	// These are the positions of a directory's descriptor and a path, as in truncate(path, ...),
+	// openat(dir, path, ...), and the target in renameat(oldDir, oldPath, newDir, newPath).
 	first   = pathArgument{noDir, 0}
 	firstAt = pathArgument{0, 1}
 	thirdAt = pathArgument{2, 3}
@@ -32,6 +34,8 @@ type pathHandler func(c wall.Call, name string) (uintptr, syscall.Errno)
 
 // Package syscall and golang.org/x/sys/unix use none of the older calls, such as open and rename.
 func interceptPaths() {
+	// on registers a handler for a call with a path. pointers has the positions of its other
+	// arguments that are addresses, which package wall must know since Go may move the stack.
 	on := func(trap uintptr, a pathArgument, handler pathHandler, pointers ...int) {
 		intercept(trap, func(c wall.Call) (uintptr, syscall.Errno) {
 			if a.dir != noDir && c.Text(a.name) == "" {
@@ -44,6 +48,7 @@ func interceptPaths() {
 			return handler(c, name)
 		}, append(pointers, a.name)...)
 	}
+	// redirect is on for a call that needs only its path replaced.
 	redirect := func(trap uintptr, a pathArgument, locate func(string) string, call wall.Handler, pointers ...int) {
 		on(trap, a, func(c wall.Call, name string) (uintptr, syscall.Errno) {
 			a.set(&c, locate(name))
@@ -127,6 +132,7 @@ func open(c wall.Call, name string) (uintptr, syscall.Errno) {
 	var before syscall.Stat_t
 	isCreated := syscall.Stat(locate(name), &before) != nil
 	firstAt.set(&c, private(name))
+	// The truncation and the syncs are simulated, so the kernel must not make them.
 	c.Args[openFlagsAt] &^= syscall.O_TRUNC | syscall.O_SYNC | syscall.O_DIRECT
 	result, errno := c.Kernel()
 	if errno != 0 {
@@ -226,6 +232,7 @@ func unlink(c wall.Call, name string) (uintptr, syscall.Errno) {
 	if change.end(errno == 0); errno == 0 {
 		forget(&status)
 	}
+	// A real file of that name is only hidden from this server.
 	if (errno == 0 || errno == syscall.ENOENT) && hide(name) {
 		errno = 0
 	}
@@ -262,11 +269,13 @@ func rename(c wall.Call, name string) (uintptr, syscall.Errno) {
 	firstAt.set(&c, private(name))
 	thirdAt.set(&c, private(target))
 	_, errno = c.Kernel()
+	// A rename between two links of one file does nothing.
 	isMade := errno == 0 && moved.Ino != replaced.Ino
 	if change.end(isMade); !isMade {
 		return 0, errno
 	}
 	if !isExchange {
+		// If names need no sync, as in older releases, a new file replaces the old one atomically.
 		if f := files[moved.Ino]; f != nil && f.isNew && err == nil && !settings.losesNames() {
 			f.replaces(old)
 		}
@@ -316,6 +325,7 @@ func created(c wall.Call, name string) (uintptr, syscall.Errno) {
 }
 
 func readlink(c wall.Call, name string) (uintptr, syscall.Errno) {
+	// readlinkat(dir, path, buffer, size)
 	result, size := (*byte)(c.Pointers[2]), c.Args[3]
 	count, err := syscall.Readlink(toRead(name), buffer[:])
 	if err != nil {

@@ -70,6 +70,7 @@ func (d *Disk) PowerLoss(seed uint64, isSpared func(name string) bool) (losses L
 	// The journal has the sizes of files too, so no append or truncation may outlast an earlier rename.
 	losesAll := d.LosesAll || len(losses) > 0 && !d.control.ReordersNames
 	losses = append(losses, d.changeUnsynced(func(name string, live, synced content, h header) Loss {
+		// With HasDropped, loseUnsynced takes everything.
 		h.HasDropped = h.HasDropped || losesAll
 		if isSpared == nil || !isSpared(name) {
 			return loseUnsynced(live, synced, h, random)
@@ -151,6 +152,8 @@ func (d *Disk) withSynced(path string, info os.FileInfo, edit func(live, synced 
 	})
 }
 
+// loseUnsynced reverts a file to its synced copy, wholly, in part or not at all. If h.HasDropped,
+// it always reverts all, and random may be nil.
 func loseUnsynced(live, synced content, h header, random *rand.Rand) Loss {
 	size, syncedSize := live.size(), synced.size()
 	changed := differences(live, synced, min(size, syncedSize))
@@ -159,6 +162,7 @@ func loseUnsynced(live, synced content, h header, random *rand.Rand) Loss {
 	}
 	// A new file is not torn, since even bbolt does not survive that.
 	mayTear := syncedSize > 0 && !h.IsAtomic
+	// Of five ways, 0 keeps all, 1 and 2 lose all, and 3 and 4 tear the file if it may be torn.
 	way := 1
 	if !h.HasDropped {
 		way = random.IntN(5)
@@ -180,6 +184,7 @@ func loseUnsynced(live, synced content, h header, random *rand.Rand) Loss {
 // tear keeps the truncations, some of the overwritten sectors, and a prefix of the appended ones.
 func tear(live, synced content, h header, random *rand.Rand) Loss {
 	size := live.size()
+	// Bytes below end were overwritten, and those beyond it appended. Truncations have left h.Kept.
 	end := min(h.Allocated, size)
 	synced.resize(h.Kept)
 	changed := differences(live, synced, end)

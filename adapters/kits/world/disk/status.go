@@ -37,6 +37,7 @@ func touch(descriptor int) {
 // always one of these, and so reveals the others.
 func hideRealTimes(status *syscall.Stat_t) {
 	const day = 24 * 60 * 60
+	// So late a time of access is one that Times has set, and holds the virtual time.
 	if status.Atim.Sec > status.Ctim.Sec+accessOffset/2 && !settings.IsFirstModel {
 		status.Mtim = syscall.Timespec{Sec: status.Atim.Sec - accessOffset, Nsec: status.Atim.Nsec}
 	} else if age := status.Ctim.Sec - status.Mtim.Sec; -day < age && age < day {
@@ -99,6 +100,8 @@ func list(c wall.Call, d *descriptor) (uintptr, syscall.Errno) {
 		return 0, errno
 	}
 	batch := c.Buffer()
+	// Another order needs the whole directory at once. The loop at the end then hands it out in
+	// batches.
 	if count > 0 && d.isPrivate && settings.Order != ByName {
 		d.realEntries, count = inChosenOrder(c.Descriptor(), batch[:count]), 0
 		d.realEntries = append(d.realEntries, realEntries(d.path)...)

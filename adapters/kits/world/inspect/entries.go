@@ -111,6 +111,7 @@ func FirstIndex(slice any) (int64, error) {
 	}
 	first := index - int64(last)
 	if last > 1 {
+		// The indexes are not consecutive if the second entry disagrees with the last.
 		if second, _ := numberNamed(concrete(list.Index(1)), indexNames, true); second != first+1 {
 			switch {
 			case index == 0:

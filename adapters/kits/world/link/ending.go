@@ -74,6 +74,7 @@ func readEnding(data []byte) (ending Ending, report []byte, at time.Duration, sp
 // parseEnding interprets what a process has printed before it began to end, and its report after.
 func parseEnding(printed, report string) Ending {
 	ending := Ending{Kind: Fatal, Code: 2, Output: printed + report}
+	// head is the text before the first traceback, and tells the kind of the ending.
 	head, traceback := report, ""
 	for _, block := range strings.SplitAfter(report, "\n\n") {
 		// Goroutine 0 is the runtime's own stack. The goroutine that was running follows it.
@@ -104,6 +105,7 @@ func parseEnding(printed, report string) Ending {
 		ending.Code, _ = strconv.Atoi(code)
 	} else if strings.HasPrefix(head, "SIGVTALRM") {
 		ending.Kind, ending.Message = Spin, "a goroutine computes without ever blocking"
+		// The runtime prints that mark if the goroutine holds no lock.
 		if before, found := strings.CutSuffix(printed, mayWait); found {
 			ending.Kind, ending.Output = Unsure, before+report
 		}

@@ -167,6 +167,7 @@ func init() {
 func start() {
 	inputs, horizon := receiveInputs()
 	var given settings
+	// The first inputs are the settings, and then the start data of each channel in order.
 	host := decode(inputs[0].data, &given)
 	output.Link, output.Unsent = toWorld, make([]byte, 0, 32<<10)
 	if given.CopyOutput {

@@ -81,6 +81,8 @@ func World(seed uint64) {
 	})
 }
 
+// step moves the clock to whatever is due first. If that is a process, it may run on up to the
+// horizon: the time at which the next other process, or the world itself, is due.
 func step() {
 	var first *Process
 	due, horizon := scheduler.NextTimer(), scheduler.Never
@@ -134,6 +136,8 @@ func (p *Process) spawn() (err error) {
 			return err
 		}
 	}
+	// The pipes carry the server's inputs, its outputs, and what it prints before its link has
+	// started.
 	var pipes [3][2]int
 	var ours, theirs []int
 	defer func() {
@@ -247,6 +251,8 @@ func (p *Process) exchange(horizon time.Duration) {
 	for p.pid != 0 {
 		var outputs []record
 		last := p.from.next()
+		// The kinds below kindRun are outputs. Any other ends the turn: it is done, asks, or has
+		// ended.
 		for ; last.kind < kindRun; last = p.from.next() {
 			if last.kind == kindOutput {
 				scheduler.Advance(p.clock.worldTime(last.time(0)))

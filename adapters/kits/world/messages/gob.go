@@ -58,6 +58,9 @@ func newGobDecoder(in *bufio.Reader) *gobDecoder {
 // isGob reports whether a stream that begins with these bytes may be gob: a length, and then the
 // definition of a type, or a value of a predefined one.
 func isGob(start []byte) bool {
+	// A number below 0x80 is one byte. Otherwise 0xff or 0xfe announces one or two bytes. A signed
+	// number is doubled, and odd if negative. So the definition of type 64, the first, is 0x7f,
+	// that of a later one begins with 0xff or 0xfe, and a predefined type is twice its id.
 	if len(start) < 4 || start[0] < 3 || start[0] >= 0x80 && start[0] < 0xfe {
 		return false
 	}
@@ -106,6 +109,7 @@ func (d *gobDecoder) take(count uint64) []byte {
 	return taken
 }
 
+// uint reads a number: one byte below 0x80, or else the negated count of the bytes that follow.
 func (d *gobDecoder) uint() (n uint64) {
 	first := d.take(1)[0]
 	if first < 0x80 {
@@ -118,6 +122,7 @@ func (d *gobDecoder) uint() (n uint64) {
 	return n
 }
 
+// int reads a signed number, whose lowest bit is its sign.
 func (d *gobDecoder) int() int64 {
 	n := d.uint()
 	return int64(n>>1) ^ -int64(n&1)
@@ -151,6 +156,7 @@ func (d *gobDecoder) typeID(isInInterface bool) int64 {
 		if id >= 0 {
 			return id
 		}
+		// A negative id begins the definition of that type.
 		d.eachField(func(kind int) { d.types[-id] = d.definition(kind) })
 		if len(d.rest) > 0 {
 			require(isInInterface)
@@ -159,6 +165,7 @@ func (d *gobDecoder) typeID(isInInterface bool) int64 {
 	}
 }
 
+// definition reads one of gob's structs such as mapType. Field 0 is always its name and id.
 func (d *gobDecoder) definition(kind int) gobType {
 	t := gobType{kind: kind}
 	named := func() (f gobField) {

@@ -62,6 +62,7 @@ func (r *Recorder) method(route string) *method {
 }
 
 // startsWithSettings reports whether a server begins to speak HTTP/2.
+// It then sends a SETTINGS frame on stream 0, whose length is a multiple of 6.
 func (w *side) startsWithSettings() bool {
 	if start, _ := w.in.Peek(4); start[0] != 0 || start[1] != 0 || start[2]%6 != 0 || start[3] != frameSettings {
 		return false
@@ -78,6 +79,8 @@ func (w *side) readHTTP2() {
 	decodeHeaders := newHeaderDecoder()
 	var block []byte
 	for {
+		// A frame begins with three bytes of length, its type, its flags, and four bytes of stream
+		// id.
 		header := readBytes(w.in, frameHeaderSize)
 		kind, flags, id := header[3], header[4], binary.BigEndian.Uint32(header[5:])
 		payload := readBytes(w.in, uint64(binary.BigEndian.Uint32(header)>>8))
@@ -117,6 +120,7 @@ func (w *side) openGRPC(id uint32, headers map[string]string) {
 		isProto := codec == "" || codec == "+proto"
 		w.grpcCalls[id] = &grpcCall{name: grpcName(route), method: w.method(route), isProto: isProto, partial: map[*side][]byte{}}
 	default:
+		// miss notes that the recording may lack messages from here on.
 		w.miss("the servers talk in HTTP/2 without gRPC")
 	}
 }
@@ -133,6 +137,7 @@ func (w *side) grpcData(c *grpcCall, payload []byte) {
 		switch data = data[end:]; {
 		case err != nil:
 			w.miss("the messages of " + c.name + " have an unknown encoding")
+		// On a stream, the protocol does not say which reply answers which request; see pairing.go.
 		case c.method == nil || c.method.IsStream:
 			w.loose(&c.backlogs, m)
 		case w.isDialer:

@@ -37,6 +37,7 @@ func (w *side) readHTTPRequest() {
 		if inner, ok := jsonRPCRequest(o); ok {
 			m, e.isJSONRPC = inner, true
 		} else if kindOfName(m.name) == Other || kindOfName(name) != Other {
+			// The path names the request, unless only the body's type is named like one of Raft.
 			m.name = name
 		}
 		if query := formValue(request.URL.Query()); m.value == nil || len(query) > 0 {
@@ -47,6 +48,7 @@ func (w *side) readHTTPRequest() {
 		}
 		e.call = w.request(m)
 	})
+	// An unreadable body makes the recording incomplete (miss), unless it seems to be a client's.
 	isClients := clientMethod.matches(request.URL.Path) || start.isCommand()
 	if !isDecoded && !w.isClosed && !(isClients && kindOfName(name) == Other) {
 		w.miss("the body of " + request.Method + " " + request.URL.Path + " has an unknown encoding")
@@ -91,6 +93,7 @@ func (w *side) readHTTPResponse() {
 	}
 	w.exchanges = w.exchanges[min(1, len(w.exchanges)):]
 	isSuccess := response.StatusCode/100 == 2
+	// Another protocol follows on this connection, as with net/rpc over HTTP.
 	if e.Request != nil && e.Method == http.MethodConnect && isSuccess {
 		return
 	}

@@ -176,6 +176,7 @@ func (o object) methodOfFields() string {
 // asRequest returns whether a message is a request of Raft, and that request under a name that shows its
 // kind. If it may be one whose kind is unclear, it says so: a vote that is read as an AppendEntries
 // would show a second leader.
+// A gap is the reason why the recording may lack messages, and is empty if there is none.
 func (m message) asRequest() (request message, isRaft bool, problem gap) {
 	o, _ := m.value.(object)
 	kind := kindOfName(m.name)
@@ -246,6 +247,9 @@ func (m message) unwrapped() message {
 			payloads = append(payloads, field{f.name, inner})
 		}
 	}
+	// It is an envelope only with exactly one payload. If it has a term or Raft's fields itself, it
+	// may be the message, and the payload an entry. Then only a label or the payload's name can
+	// tell.
 	if m.isEtcd() || len(payloads) != 1 || hasTerm && (kindOfName(m.name) != Other || !isLabelled && !payloadField.matches(payloads[0].name)) ||
 		!hasTerm && o.has(raftField) && !payloadField.matches(payloads[0].name) {
 		return message{name, o}
@@ -253,6 +257,8 @@ func (m message) unwrapped() message {
 	if !isLabelled && payloadField.matches(payloads[0].name) {
 		name = payloads[0].name
 	}
+	// The payload gets those plain fields of the envelope that it lacks. Of the texts, only one
+	// that may tell the kind is kept, and only if no label has told it.
 	inner := slices.Clone(payloads[0].value.(object))
 	for _, f := range o {
 		switch _, isString := f.value.(string); f.value.(type) {

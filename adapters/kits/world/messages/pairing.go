@@ -39,6 +39,7 @@ func (all *backlogs) add(c *call) {
 		(*all)[key] = b
 	}
 	b.unanswered++
+	// Drop the answered requests. Equal ones, such as heartbeats, are kept once.
 	b.calls = slices.DeleteFunc(b.calls, func(other *call) bool {
 		isSame := other.method == c.method && other.text == c.text
 		if other.isAnswered {
@@ -75,6 +76,8 @@ func (m message) isReply(isExpected bool) bool {
 // loose takes a message that may be a request or a reply. The backlogs are those of its stream.
 func (w *side) loose(own *backlogs, m message) {
 	m = m.typed(w.Types, false).unwrapped()
+	// b has the requests that this message's receiver has sent on this stream to the present
+	// sender.
 	b := (*own)[[2]int{w.to, w.life}]
 	if o, _ := m.value.(object); !o.hasTerm() && kindOfName(m.name) == Snapshot && w.snapshotOn == own {
 		return // a further chunk
@@ -82,6 +85,7 @@ func (w *side) loose(own *backlogs, m message) {
 	if m.isReply(b != nil && !w.isDialer) {
 		w.separateReply(b, m)
 	} else if c := w.send(m); c.id != 0 && !c.isEtcd {
+		// It is a request of Raft, and awaits a reply once it has arrived. etcd's need no pairing.
 		if c.Kind == Snapshot {
 			w.snapshotOn = own
 		}
@@ -103,6 +107,7 @@ func (w *side) separateReply(own *backlog, m message) {
 	if !replyMethod.matches(m.name) {
 		kind = Other // the name may be the stream's
 	}
+	// A reply whose only flags are named like "granted" answers a vote request.
 	if _, hasFlag := o.flag(); kind == Other && hasFlag && o.count(successField) == o.count(grantField) {
 		kind = Vote
 	}

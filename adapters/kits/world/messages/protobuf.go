@@ -32,6 +32,7 @@ func (s *schema) message(message int, data protoReader, depth int) object {
 	fields := s.Messages[message]
 	values := make([][]any, len(fields))
 	for len(data) > 0 {
+		// A tag has the wire type in its lowest three bits, and the field's number above them.
 		tag := data.varint()
 		number, content := data.value(tag & 7)
 		at := slices.IndexFunc(fields, func(f protoField) bool { return f.Number == tag>>3 })
@@ -55,6 +56,7 @@ func (s *schema) message(message int, data protoReader, depth int) object {
 		var value any
 		switch found := values[at]; {
 		case f.Kind == reflect.Map:
+			// Each entry of a map is a message of a key and a value.
 			entries := object{}
 			for _, entry := range found {
 				entries = append(entries, field{keyText(entry.(object)[0].value), entry.(object)[1].value})

@@ -155,6 +155,7 @@ func (w *side) send(m message) *call {
 		return c
 	}
 	c.method, c.Kind = m.name, kindOfName(m.name)
+	// There is a leader now, so votes were granted, by replies that could not be read.
 	if c.Kind == Append && w.emptyVote != "" && !w.hasSeparateReplies {
 		w.miss("the reply to " + w.emptyVote + " cannot be read")
 	}
@@ -209,6 +210,7 @@ func (r *Recorder) runsOfItems(entries []any) (runs []any) {
 			r.items[text] = n
 			r.Record("item", fmt.Sprintf(`"n":%d,"v":%s`, n, text))
 		}
+		// A run is its first and its last number: the entries 3, 4, 5 and 9 give [[3, 5], [9, 9]].
 		if run == nil || run[1] != int64(n-1) {
 			run = []any{int64(n), nil}
 			runs = append(runs, run)
@@ -249,6 +251,7 @@ func (w *side) reply(c *call, value any) {
 	}
 	_, hasFlag := o.flag()
 	switch isEmpty := !hasFlag && !o.hasTerm(); {
+	// The request was none of Raft's, but its reply must not carry a log unseen.
 	case c.id == 0:
 		if carriesLog(value) || c.Kind == Snapshot && len(o) > 0 {
 			w.miss("a server fetches entries or a snapshot by " + c.method)

@@ -53,6 +53,7 @@ func typelinks() (sections []unsafe.Pointer, offsets [][]int32)
 func Services() []byte {
 	d := describer{schema: schema{Methods: map[string]*method{}}, numbers: map[reflect.Type]int{}}
 	var servers []reflect.Type
+	// Search the types that the linker lists for the services' interfaces and the cases of oneofs.
 	sections, offsets := typelinks()
 	for i, section := range sections {
 		for _, offset := range offsets[i] {

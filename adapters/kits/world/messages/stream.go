@@ -115,11 +115,14 @@ func (w *side) run(yield func(struct{}) bool) {
 			w.readHTTPResponse()
 		case string(start) == "PRI ", !w.isDialer && w.startsWithSettings():
 			w.readHTTP2()
+		// These bytes begin a handshake of TLS.
 		case start[0] == 22 && start[1] == 3:
 			obstacle = "a connection between the servers uses TLS"
 			require(false)
 		case isGob(start):
 			w.readGob()
+		// That is the high byte of a length. loose takes a message that may be a request or a
+		// reply.
 		case start[0] == 0:
 			w.loose(&w.backlogs, w.readLengthPrefixed())
 		default:

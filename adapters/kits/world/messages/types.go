@@ -27,6 +27,8 @@ func (m message) typed(types map[int]string, isReply bool) message {
 	kind, isReply := kindOfName(name), isReply || replyMethod.matches(name)
 	hasGrant, hasPrevious := o.has(grantField), o.has(previousField)
 	hasSuccess := o.count(successField) > o.count(grantField)
+	// isForeign reports whether a field belongs to another kind of message. If the struct has only
+	// one flag, or only one index, that serves for votes and for entries alike.
 	isForeign := func(f field) bool {
 		_, isFlag := f.value.(bool)
 		switch {

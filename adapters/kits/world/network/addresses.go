@@ -105,6 +105,8 @@ type listener struct {
 func (n *Network) route(from *host, to address) *host {
 	to.ip = canonical(to.ip)
 	hasIP := n.hostsWith(func(h *host) bool { return h.declared.ip == to.ip })
+	// A loopback address that nobody has declared is the own host. Any other IP may name one
+	// server.
 	if to.protocol != unix {
 		if to.ip == loopback && len(hasIP) == 0 {
 			return from
@@ -113,6 +115,8 @@ func (n *Network) route(from *host, to address) *host {
 			return hasIP[0]
 		}
 	}
+	// From the most exact test to the loosest: the declared address, one that was listened on, the
+	// declared port, and a port that was listened on.
 	for _, fits := range [...]func(*host) bool{
 		func(h *host) bool { return h.declared.ip == to.ip && h.declared.port == to.port },
 		func(h *host) bool { return slices.Contains(h.bound, to) },

@@ -32,6 +32,8 @@ const (
 
 // cut returns the number of a write's bytes that arrive before the others, or 0 if all arrive together.
 func (e *endpoint) cut(length int) int {
+	// full is the number of whole segments before the last. Without short reads, only they may be
+	// cut off, half of the time. With them, the cut is at any byte, and often within the header.
 	full := (length - 1) / e.segmentSize
 	switch {
 	case !e.HasShortReads || e.host == e.peer.host:
@@ -111,6 +113,8 @@ func (s *socket) applyAskedSizes() {
 	if b.asked.send != 0 && b.asked.send != b.sendSize {
 		b.sendSize, b.queued = b.asked.send, 0
 	}
+	// Let the peer send more if the program has asked for a larger receive buffer than the peer
+	// assumes.
 	if more := b.asked.receive - 3*b.reportAt - b.granted; more > 0 && b.reportAt > 0 {
 		b.granted += more
 		s.send(frame{kind: windowFrame, number: more})

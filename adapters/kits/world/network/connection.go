@@ -100,6 +100,7 @@ func (n *Network) connect(from *host, f frame) {
 		n.hasRedialled = true
 	}
 	from.endpoints[f.socket], from.latest[to] = &c.dialer, c
+	// Drop the finished connections whenever their list has doubled.
 	if len(n.connections) >= n.pruneAt {
 		n.connections = slices.DeleteFunc(n.connections, (*connection).endIfDone)
 		n.pruneAt = 2*len(n.connections) + 16
@@ -145,6 +146,8 @@ func (e *endpoint) output(f frame) {
 func (e *endpoint) write(data []byte) {
 	first, isVote := &segment{kind: payload, frame: frame{kind: dataFrame, data: data}}, false
 	e.hasData = true
+	// The tap reads along to record Raft's messages. It tells which are votes, which may be delayed
+	// more.
 	if e.stream == nil && e.Tap != nil && e.host != e.peer.host {
 		e.stream = e.Tap.Open(e.dialer.host.server, e.acceptor.host.server)
 	}
@@ -235,6 +238,7 @@ func (e *endpoint) receive(s *segment) {
 		e.fail(syscall.ECONNREFUSED)
 	case s.kind == reset:
 		e.fail(syscall.ECONNRESET)
+	// A closed end answers with a reset, except to a FIN or a window update after an orderly close.
 	case e.state == closed:
 		if e.hasVanished || s.kind != payload || s.frame.kind == dataFrame {
 			e.send(&segment{kind: reset}, false)
@@ -263,6 +267,7 @@ func (e *endpoint) handshake(s *segment) {
 		e.listener, e.life = l.socket, e.host.life
 		e.send(&segment{kind: synAck}, false)
 	default:
+		// Accepted sockets have even numbers, since the server gives odd ones to its own.
 		e.host.accepted += 2
 		e.state, e.socket = established, e.host.accepted
 		e.host.endpoints[e.socket] = e
@@ -326,6 +331,7 @@ func (e *endpoint) watch() {
 	}
 	e.isWatched = true
 	idle := time.Duration(e.options[keepIdle]) * time.Second
+	// The first probe comes at the next multiple of the idle time since the last segment.
 	e.After(idle-(e.Now()-e.heard)%idle, func() { e.probe(e.Now()-idle, 0) })
 }
 
@@ -339,6 +345,7 @@ func (e *endpoint) probe(since time.Duration, failed int64) {
 	case e.hasRoundTrip() || e.heard > since || e.isStalled || e.options[keepAlive] == 0:
 		e.isWatched = false
 		e.watch()
+	// TCP_USER_TIMEOUT, if it is set, replaces the count of probes.
 	case limit == 0 && failed >= e.options[keepCount], limit > 0 && failed > 0 && e.Now()-since >= limit:
 		e.fail(syscall.ETIMEDOUT)
 	default:

@@ -69,6 +69,7 @@ func (k *kernel) systemCall(c wall.Call) (uintptr, syscall.Errno) {
 	if s == nil {
 		return ^uintptr(0), syscall.EBADF
 	}
+	// Such a socket is for syslog or the journal, which this machine lacks.
 	if s.isUnixgram && (c.Trap == syscall.SYS_SENDMSG || c.Trap == syscall.SYS_SENDTO) {
 		return ^uintptr(0), syscall.ENOENT
 	}
@@ -95,6 +96,7 @@ func (k *kernel) systemCall(c wall.Call) (uintptr, syscall.Errno) {
 	case syscall.SYS_DUP:
 		wall.Refuse("duplicates a socket, as the method File does", "A simulated socket has one descriptor: use SyscallConn, or the methods of net.Conn")
 	case syscall.SYS_SETSOCKOPT:
+		// SetOption takes one number. For SO_LINGER that is the seconds, or -1 if it is off.
 		level, name, option, length := int(c.Args[1]), int(c.Args[2]), c.Pointers[3], c.Args[4]
 		value := 0
 		switch numbers := unsafe.Slice((*int32)(option), length/4); {

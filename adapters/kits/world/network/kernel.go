@@ -53,6 +53,7 @@ func newKernel(send func([]byte)) *kernel {
 
 // open returns a new socket, or nil if sockets of that kind are not simulated.
 func (k *kernel) open(family, sotype int) *socket {
+	// The numbers are odd, since the network gives even ones to accepted connections.
 	s := &socket{kernel: k, number: 2*k.opened + 1, family: family, options: defaultOptions}
 	switch {
 	case family == syscall.AF_UNIX && (sotype == syscall.SOCK_STREAM || sotype == syscall.SOCK_DGRAM):
@@ -85,6 +86,8 @@ func (k *kernel) input(data []byte) {
 	}
 	s := &socket{kernel: k, number: f.socket, local: f.local, remote: f.remote, options: defaultOptions}
 	s.isKnown, s.isConnected = true, true
+	// The frame brings a new connection, and names its listener. If that is closed, the peer gets a
+	// reset.
 	if l := k.sockets[int(f.number)]; l != nil {
 		k.sockets[s.number], s.family, l.backlog = s, l.family, append(l.backlog, s)
 		s.buffers.asked = l.buffers.asked
@@ -112,6 +115,7 @@ func (k *kernel) freePort(a address) int {
 	return a.port
 }
 
+// ephemeralPort returns a port for an outgoing connection, from a range of 2000 for each server.
 func (k *kernel) ephemeralPort() int { return 40000 + k.Index%12*2000 + k.opened%2000 }
 
 func (k *kernel) sourceFor(remote address) netip.Addr {

@@ -207,6 +207,7 @@ func (n *Network) Output(server int, data []byte) {
 	h, f := n.host(server), decodeFrame(data)
 	switch f.kind {
 	case listenFrame:
+		// The number is 1 if the program has asked for any port.
 		h.listeners = append(h.listeners, listener{f.local, f.socket, f.number == 1})
 		if f.local.ip = canonical(f.local.ip); !slices.Contains(h.bound, f.local) {
 			h.bound = append(h.bound, f.local)
@@ -229,6 +230,7 @@ func (n *Network) destination(from *host, f frame) *host {
 	if _, isKnown := n.dialled[f.remote]; !isKnown {
 		n.dialled[f.remote] = false
 	}
+	// The data is the error message for an address that looks foreign, in case no server has it.
 	if f.kind == connectFrame && len(f.data) > 0 {
 		isInside := func(h *host) bool {
 			return h.declared.ip == f.remote.ip || slices.Contains(h.bound, f.remote)
@@ -282,6 +284,7 @@ func (n *Network) sendDatagram(from *host, f frame) {
 		stream.Close()
 	}
 	copies := 1
+	// One datagram in 50 is lost, and one is duplicated.
 	if luck := random.IntN(50); luck < 2 && !n.IsCalm && from != to {
 		copies = 2 * luck
 	}

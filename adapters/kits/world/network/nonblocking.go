@@ -38,6 +38,7 @@ func (s *socket) Bind(local syscall.Sockaddr, isOnlyIPv6 bool) syscall.Errno {
 	bound := addressOf(s.local.protocol, local)
 	s.isOnlyIPv6 = isOnlyIPv6
 	switch {
+	// isKnown means that it has begun to listen or to connect.
 	case s.isKnown || s.local.port != 0:
 		return syscall.EINVAL
 	case bound.protocol == tcp && bound.port == 0:
@@ -101,6 +102,8 @@ func (s *socket) Receive(p []byte, isPeek bool) (count int, sender syscall.Socka
 		return 0, nil, syscall.ENOTCONN
 	}
 	source := s
+	// A peek reads from a copy, whose count of read bytes is too low ever to be reported to the
+	// peer.
 	if isPeek && s.received.Len()+len(s.datagrams) > 0 {
 		source = &socket{datagrams: s.datagrams, received: *bytes.NewBuffer(s.received.Bytes()), unreported: -window}
 	}
@@ -123,6 +126,7 @@ func (s *socket) Send(p []byte, receiver syscall.Sockaddr) (int, syscall.Errno) 
 			return 0, syscall.EPIPE
 		}
 	case s.isConnected, s.isBroken:
+	// It is still connecting.
 	case s.isKnown && !s.isListening:
 		return 0, syscall.EAGAIN
 	default:

@@ -43,6 +43,7 @@ func (s *socket) SetOption(level, name, value int) error {
 	case level == syscall.SOL_SOCKET && name == reusePort:
 		s.sharesPort = value != 0
 	case !isSimulated || s.options[o] == int64(value):
+	// Only keep-alive and the user timeout can be 0, which turns them off.
 	case value < 0 || value == 0 && o != keepAlive && o != userTimeout:
 		return syscall.EINVAL
 	default:

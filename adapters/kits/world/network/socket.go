@@ -116,6 +116,8 @@ func (s *socket) input(f frame) {
 	case connectedFrame:
 		s.isConnected = true
 	case dataFrame:
+		// Data for a socket that is fully shut down resets the connection. The number 1 asks for a
+		// reset.
 		if s.isReadShut && s.isWriteShut {
 			s.send(frame{kind: closeFrame, number: 1})
 			s.breakWith(syscall.ECONNRESET)
@@ -153,6 +155,7 @@ func (s *socket) takeError() (errno syscall.Errno) {
 	return errno
 }
 
+// Await blocks until try succeeds, the deadline of reads or writes passes, or the socket is closed.
 func (s *socket) Await(isWrite bool, try func() bool) error {
 	scheduler.Pause()
 	d := &s.reads
@@ -228,6 +231,7 @@ func (s *socket) Listen(local syscall.Sockaddr) error {
 	scheduler.Pause()
 	s.local = addressOf(s.local.protocol, local)
 	if s.isUnixgram {
+		// "@" stands for no name, as a sender has.
 		if len(s.local.path) > len("@") {
 			wall.Refuse("listens for datagrams on the Unix socket "+s.local.path, simulatedNetworks)
 		}
@@ -402,6 +406,7 @@ func (s *socket) Close() error {
 	if s.isClosed {
 		return net.ErrClosed
 	}
+	// As on Linux, a close with unread bytes resets the connection.
 	s.close(s.abortsOnClose || s.received.Len() > 0)
 	return nil
 }

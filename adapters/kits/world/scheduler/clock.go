@@ -77,6 +77,8 @@ func runWaiters() {
 	// One waiter may set the variable of another, which then needs a second round. The rest of a
 	// longer chain goes on after the next switch.
 	for rounds := 0; rounds < min(waiters(), 2); rounds++ {
+		// A waiter that only spins once more costs one switch. Any further one means progress,
+		// after which the rounds begin again.
 		expected := *switches + uint64(waiters())
 		wakeWaiters()
 		if waitIdle(); *switches != expected {

@@ -66,6 +66,7 @@ func Turn() { passPoint(false) }
 
 func passPoint(mayPause bool) {
 	g := self()
+	// A Quiet goroutine is never paused. Here that also keeps the pause itself from being a point.
 	if *pointHook == nil || g.Quiet {
 		return
 	}
@@ -157,6 +158,7 @@ func sleep(g *goroutine, duration time.Duration) {
 // isBusy counts a turn of the goroutine, and returns whether it must sleep.
 func isBusy(g *goroutine) bool {
 	limit := cmp.Or(g.Limit, firstLimit)
+	// instant counts the moves of the clock. After each, a limit that was lowered doubles again.
 	if g.Instant != instant {
 		g.Instant, g.Turns = instant, 0
 		if g.Limit != 0 {

@@ -1,4 +1,6 @@
 // This file has Linux's asynchronous reads, writes and syncs, which libraft and ScyllaDB use; see io_submit(2).
+// The supervisor serves these calls in place of the kernel. It makes each request an ordinary
+// transfer or sync on the simulated disk, in a goroutine of its own.
 
 package supervisor
 
@@ -31,6 +33,7 @@ var aioEvents = map[uint64][]aioEvent{}
 
 // submit carries out a request in the background.
 func (t *thread) submit(context, address uint64) int64 {
+	// These are the values of IOCB_CMD_PREAD and the other operations, and IOCB_FLAG_RESFD.
 	const read, write, sync, syncData, readVectors, writeVectors = 0, 1, 2, 3, 7, 8
 	const signalsResult = 1
 	request := get[aioRequest](t.process, address)
@@ -43,11 +46,14 @@ func (t *thread) submit(context, address uint64) int64 {
 	default:
 		decline(fmt.Sprint("operation ", request.operation), syscall.EINVAL)
 	}
+	// Flags that are not modelled fail the request, as they would fail pwritev2.
 	flags(0, transferFlags).or(syscall.EOPNOTSUPP).check(args{uint64(request.transferFlags)})
+	// counter is the eventfd that counts completed requests, if the program has named one.
 	var counter *pipe
 	if request.flags&signalsResult != 0 {
 		counter = streamOf[*pipe](t.process, int(request.resultFile), syscall.EINVAL)
 	}
+	// The file stays open until the request is done, even if the program closes it.
 	f.users++
 	worker := &thread{process: t.process} // for a buffer of its own
 	go func() {
@@ -68,6 +74,7 @@ func (t *thread) submit(context, address uint64) int64 {
 }
 
 func init() {
+	// io_setup(capacity, *context). The id is an address in the process's area of zeros.
 	on("io_setup", func(t *thread, a args) int64 {
 		context := uint64(zeros + len(aioEvents)%1024)
 		aioEvents[context] = nil
@@ -76,6 +83,7 @@ func init() {
 	})
 	on("io_destroy", returns(0))
 	on("io_cancel", returns(failure(syscall.EINVAL))) // as for all requests on files
+	// io_submit(context, count, *requests). An error is reported only if no request was taken.
 	on("io_submit", func(t *thread, a args) int64 {
 		for count, address := range getAll[uint64](t.process, a[2], a[1]) {
 			if result := t.attempt(func() int64 { return t.submit(a[0], address) }); result < 0 {
@@ -84,6 +92,7 @@ func init() {
 		}
 		return int64(a[1])
 	})
+	// io_getevents(context, least, most, *events, *timeout)
 	on("io_getevents", func(t *thread, a args) int64 {
 		errno := t.await(t.deadlineAt(a[4], relative), func() bool { return len(aioEvents[a[0]]) >= a.int(1) })
 		require(errno != syscall.EINTR, errno)

@@ -93,6 +93,8 @@ func (t *thread) finish(result int64, number uint64, a args) {
 	case byKernel:
 		return
 	case restart:
+		// Back at the instruction syscall, and with the call's number in rax, the thread repeats
+		// it.
 		t.regs.rip -= uint64(len(systemCall))
 		result = int64(number)
 	}
@@ -116,12 +118,14 @@ func (t *thread) attempt(serve func() int64) (result int64) {
 	return serve()
 }
 
+// serve lets a little virtual time pass for a call, and then runs its handler or declines it.
 func (t *thread) serve(number uint64, a args) int64 {
 	t.spend(time.Millisecond / callsInMillisecond)
 	if t.calls++; t.calls%64 == 0 { // the thread may be waiting for another
 		runtime.Gosched()
 	}
 	if t.calls%callsInMillisecond == 0 { // or an endless loop of calls would stop the clock
+		// The clock has not moved during the last callsInMillisecond calls.
 		if t.busySince == scheduler.Now() {
 			time.Sleep(time.Millisecond)
 		}
@@ -142,4 +146,5 @@ func (t *thread) pause() {
 	}
 }
 
+// Calls that change only a program's speed, such as mlock, succeed without an effect.
 func init() { on(tuning, returns(0)) }

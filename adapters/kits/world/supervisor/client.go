@@ -1,4 +1,6 @@
-// This file starts the client, and carries its messages.
+// This file starts the client, and carries its messages. The client is the user's adapter in Python,
+// which runs traced beside the Raft server. The world is the parent process, which runs the whole
+// cluster. A life is one server's time from its start to its end, and has a supervisor of its own.
 //
 // Python and a client library take longer to start than most lives last. So the first supervisor of a run lets the
 // client load the adapter, and leaves it asleep as a fork server. Each life then gets a copy of that process.
@@ -73,6 +75,8 @@ func (m *mailbox) write(data []byte) (int, syscall.Errno) {
 
 // startClient starts this life's copy of the client, which first runs when the caller blocks.
 func startClient(dir string, command []string) {
+	// Attach to the sleeping fork server, and make it fork. CLONE_PARENT makes the copy its
+	// sibling.
 	server := newProgram(dir, true).newThread(forkServer(dir, command), clientID)
 	if raw(syscall.SYS_PTRACE, syscall.PTRACE_ATTACH, uintptr(server.tid)) < 0 {
 		unsupported("this kernel forbids attaching to a process", tracingRemedy)
@@ -90,6 +94,8 @@ func startClient(dir string, command []string) {
 	t := p.newThread(p.pid, clientID)
 	t.awaitStop()
 	raw(syscall.SYS_SCHED_SETAFFINITY, uintptr(t.tid), uintptr(len(ownProcessor)), uintptr(unsafe.Pointer(&ownProcessor)))
+	// The copy continues where the fork server was parked: it repeats the first read of its
+	// mailbox.
 	t.regs = get[registers](p, parkedRegisters)
 	t.finish(restart, t.regs.call, t.regs.args())
 	go t.run()
@@ -115,7 +121,9 @@ func forkServer(dir string, command []string) (pid int) {
 		put(t.process, parkedRegisters, t.regs)
 		world := uint64(raw(syscall.SYS_GETPPID))
 		t.inject("prctl", allowTracer, world)
+		// The two numbers are a struct pollfd, on which park lets the process sleep.
 		put(t.process, watchedWorld, int32(t.inject("pidfd_open", world)), int32(pollIn))
+		// The fork server must outlive this supervisor.
 		t.inject("prctl", syscall.PR_SET_PDEATHSIG, 0)
 		t.park()
 		parked <- t.pid

@@ -1,4 +1,5 @@
-// This file declines what the table does not have, and tells the world of it.
+// This file declines the system calls of a traced program that the supervisor does not model (table.go
+// lists those that it does), and reports them to the world, the parent process that runs the cluster.
 //
 // A declined call fails with the error by which Linux says that it lacks a feature, so that a program can fall back.
 // It is named with the part that is not modelled, such as "fcntl(1024)". The checker decides what that means for the verdict.
@@ -119,12 +120,15 @@ func (t *thread) decline(d declination) int64 {
 	if d.detail != "" {
 		record.Call += "(" + d.detail + ")"
 	}
+	// Both lists may name the whole call, or only this detail of it.
 	for _, key := range []string{name, record.Call} {
 		record.IsOptional = record.IsOptional || slices.Contains(optional, key)
 		if errno, isDeclared := harmless[key]; isDeclared {
 			record.Errno, record.IsHarmless = int(errno), true
 		}
 	}
+	// Each call is reported once, and not at all by a process that was started only to describe
+	// itself.
 	if setup.Describe == 0 && !slices.Contains(declined, record.Call) {
 		declined, record.Program = append(declined, record.Call), t.name()
 		link.Send(link.Server, must(json.Marshal(protocol.Report{Declined: must(json.Marshal(record))})))

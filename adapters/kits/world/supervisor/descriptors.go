@@ -29,7 +29,9 @@ type stream interface {
 type file struct {
 	stream
 	// isStream is set unless it has a position, and is always ready.
-	isStream     bool
+	isStream bool
+	// flags are those of open(2). users counts the descriptors, maps and running calls that hold
+	// it.
 	flags, users int
 	// edges counts the times at which it may have become ready.
 	edges int
@@ -196,6 +198,7 @@ func (p *process) onDisk(call func() int64) (result int64) {
 	return result
 }
 
+// counted splits the result of a call, in which an error is negative, into a count and an error.
 func counted(result int64) (int, syscall.Errno) {
 	return int(max(result, 0)), syscall.Errno(max(-result, 0))
 }
@@ -229,6 +232,7 @@ const (
 	unsharesTable, onlyOnExec = 2, 4
 )
 
+// fcntl serves fcntl(fd, command, argument).
 func fcntl(t *thread, a args) int64 {
 	f := t.file(a.int(0))
 	switch command := a.int(1); command {
@@ -256,9 +260,11 @@ func fcntl(t *thread, a args) int64 {
 	case setWriteHint:
 		return 0
 	}
+	// table.go lets no other commands through than those for locks.
 	return t.lockRecord(t.usableFile(a.int(0)), a.int(1), a[2])
 }
 
+// ioctl serves ioctl(fd, request, *argument). The cases that do not return store count there.
 func ioctl(t *thread, a args) int64 {
 	f, request := t.usableFile(a.int(0)), uint32(a[1])
 	s, isSocket := f.stream.(*socket)
@@ -276,6 +282,7 @@ func ioctl(t *thread, a args) int64 {
 		succeeded(raw(syscall.SYS_IOCTL, t.real(a.int(0)), unreadBytes, uintptr(unsafe.Pointer(&count))))
 	case !isSocket, slices.Contains(requestsForOthers, request):
 		return failure(syscall.ENOTTY)
+	// Both are 0: there is no urgent data, and written bytes leave at once.
 	case request == syscall.SIOCATMARK, request == unsentBytes:
 	case request == unreadBytes, request == unacknowledgedBytes:
 		require(!s.endpoint.isListening(), syscall.EINVAL)
@@ -293,6 +300,7 @@ func ioctl(t *thread, a args) int64 {
 	return 0
 }
 
+// dup3 serves dup3(oldFd, newFd, flags).
 func dup3(t *thread, a args) int64 {
 	require(a.int(0) != a.int(1), syscall.EINVAL)
 	require(a.int(1) >= 0 && a.int(1) < t.mostDescriptors, syscall.EBADF)
@@ -310,6 +318,8 @@ func init() {
 	on("ioctl", ioctl)
 	on("dup", func(t *thread, a args) int64 { return t.install(t.file(a.int(0)), 0, false) })
 	on("dup3", dup3)
+	// dup2(oldFd, newFd). Here and in close(fd), t.file fails the call if the descriptor is not
+	// open.
 	on("dup2", func(t *thread, a args) int64 {
 		if a.int(0) == a.int(1) {
 			t.file(a.int(0))
@@ -322,6 +332,7 @@ func init() {
 		t.closeDescriptor(a.int(0))
 		return 0
 	})
+	// close_range(firstFd, lastFd, flags)
 	on("close_range", func(t *thread, a args) int64 {
 		require(uint32(a[0]) <= uint32(a[1]), syscall.EINVAL)
 		if a[2]&unsharesTable != 0 && len(t.members) > 1 {

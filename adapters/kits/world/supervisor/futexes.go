@@ -43,6 +43,7 @@ func (p *process) wakeOwn(address uint64, most int, bits uint32) (count int64) {
 	return count
 }
 
+// wakeBy wakes the waiter if it still waits for one of some bits, and reports whether it did.
 func (w *futexWaiter) wakeBy(bits uint32) bool {
 	if w.bits&bits == 0 || w.isWoken {
 		return false
@@ -67,6 +68,9 @@ func (p *process) wakeShared(address uint64, most int, bits uint32) int64 {
 	count := p.wakeOwn(address, most, bits)
 	for _, other := range processes {
 		for _, waiter := range other.futexWaits {
+			// Skip private waiters, those that wakeOwn has handled, and those at another offset in
+			// their page, which cannot be the same word. That saves most of the costly calls of
+			// placeOf.
 			if !waiter.mayBeShared || other == p && waiter.address == address || waiter.address%page != address%page || count >= int64(uint32(most)) {
 				continue
 			}
@@ -78,6 +82,7 @@ func (p *process) wakeShared(address uint64, most int, bits uint32) int64 {
 	return count
 }
 
+// awaitWake blocks until the futex is woken, and returns 0, ETIMEDOUT or EINTR.
 func (t *thread) awaitWake(address uint64, bits uint32, mayBeShared bool, deadline time.Duration) syscall.Errno {
 	own := &futexWaiter{thread: t, address: address, bits: bits, mayBeShared: mayBeShared}
 	t.futexWaits = append(t.futexWaits, own)
@@ -98,6 +103,7 @@ func (t *thread) lockFutex(address uint64, deadline time.Duration) int64 {
 			return 0
 		}
 		require(word&ownerID != uint32(t.id), syscall.EDEADLK)
+		// The deadline 0 stands for futexTryLock.
 		require(deadline != 0, syscall.EAGAIN)
 		put(t.process, address, word|hasWaiters)
 		switch errno := t.awaitWake(address, anyBit, true, deadline); errno {
@@ -109,6 +115,9 @@ func (t *thread) lockFutex(address uint64, deadline time.Duration) int64 {
 	}
 }
 
+// futex serves futex(*word, operation, value, *timeout, *otherWord, value3). value is the word that
+// a wait expects, or the most threads to wake. value3 is the bit set, or the word that a requeue
+// expects. A requeue has the most threads to move in place of the timeout.
 func futex(t *thread, a args) int64 {
 	operation, bits, clock := a.int(1)&futexOperation, anyBit, relative
 	if operation == futexWaitForBits || operation == futexWakeBits {
@@ -143,6 +152,7 @@ func futex(t *thread, a args) int64 {
 		wake(a[0], math.MaxInt32, bits)
 		return 0
 	}
+	// What is left are futexWait and futexWaitForBits.
 	require(get[uint32](t.process, a[0]) == uint32(a[2]), syscall.EAGAIN)
 	errno := t.awaitWake(a[0], bits, a[1]&futexIsPrivate == 0, t.deadlineAt(a[3], clock))
 	if errno == syscall.EINTR && a[3] == 0 {
@@ -162,6 +172,7 @@ func (t *thread) releaseRobustLocks() {
 	if t.transfer(readsMemory, headAt, bytesOf(head[:]...)) == 0 {
 		return
 	}
+	// The list is a ring through its head. The lowest bit of each pointer is a flag.
 	entries := []uint64{head[2] &^ 1}
 	for next := []uint64{head[0]}; next[0]&^1 != headAt && len(entries) < longestList; {
 		entries = append(entries, next[0]&^1)

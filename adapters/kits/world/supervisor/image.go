@@ -61,6 +61,8 @@ func filter() []syscall.SockFilter {
 		number, architecture, address, thirdArg, fourthArg = 0, 4, 8, 32, 40 // in struct seccomp_data
 		allow, stop, kill, amd64                           = 0x7fff0000, 0x7ff00000, 0x80000000, 0xc000003e
 	)
+	// This is classic BPF: Jt and Jf are the instructions to skip if a test is true or false. It
+	// kills a program of another architecture, and allows the call that injectorCode makes.
 	code := []syscall.SockFilter{
 		{Code: load, K: architecture}, {Code: ifEqual, K: amd64, Jt: 1}, {Code: finish, K: kill},
 		{Code: load, K: address}, {Code: ifEqual, K: injector + uint32(len(systemCall)), Jf: 3},
@@ -70,6 +72,7 @@ func filter() []syscall.SockFilter {
 	for _, name := range strings.Fields(direct) {
 		code = append(code, syscall.SockFilter{Code: ifEqual, K: uint32(numberOf(name)), Jf: 1}, syscall.SockFilter{Code: finish, K: allow})
 	}
+	// An madvise stops only with MADV_REMOVE, and an mmap only with a file. All other calls stop.
 	return append(code, []syscall.SockFilter{
 		{Code: ifEqual, K: uint32(numberOf("madvise")), Jf: 4},
 		{Code: load, K: thirdArg}, {Code: ifEqual, K: syscall.MADV_REMOVE, Jf: 1}, {Code: finish, K: stop}, {Code: finish, K: allow},
@@ -87,8 +90,10 @@ func (t *thread) begin() {
 	t.prepareImage()
 	const noNewPrivileges, setFilter = 38, 1
 	code := filter()
+	// These 16 bytes are a struct sock_fprog: the length and the address of the filter.
 	put(t.process, scratch, uint64(len(code)), scratch+16)
 	put(t.process, scratch+16, code...)
+	// The first call makes the instruction rdtsc fault, so that readCounter can answer it.
 	if t.step("prctl", syscall.PR_SET_TSC, syscall.PR_TSC_SIGSEGV)|t.step("prctl", noNewPrivileges, 1)|t.step("seccomp", setFilter, 0, scratch) != 0 {
 		unsupported("this kernel forbids a filter of system calls", tracingRemedy)
 	}
@@ -118,6 +123,8 @@ func (t *thread) patch(address uint64, code []byte) {
 	}
 }
 
+// prepareImage maps the supervisor's pages into a new program, and replaces its clocks and random
+// bytes.
 func (t *thread) prepareImage() {
 	const noReplace, vdsoAddress, randomBytes = 0x100000, 33, 25 // MAP_FIXED_NOREPLACE, AT_SYSINFO_EHDR, AT_RANDOM
 	t.hasImage = false
@@ -131,6 +138,7 @@ func (t *thread) prepareImage() {
 	t.hasImage, t.published = true, [2]int64{}
 	t.poke(injector, []byte(injectorCode))
 	t.poke(clockReader, []byte(clockCode))
+	// The auxiliary vector has pairs of a type and a value, of 8 bytes each; see getauxval(3).
 	for pair := range slices.Chunk([]byte(t.proc("auxv")), 16) {
 		switch address := order.Uint64(pair[8:]); order.Uint64(pair) {
 		case randomBytes:

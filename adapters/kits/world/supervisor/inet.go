@@ -32,7 +32,9 @@ type inet struct {
 	use *portUse
 	// isConnecting is set until a call of connect has told the outcome.
 	isConnecting bool
-	closesFirst  bool
+	// closesFirst is set if it has shut down its writes before the peer did, and so gets the
+	// TIME_WAIT.
+	closesFirst bool
 	// refusal is the error of a datagram for which this machine had no socket.
 	refusal syscall.Errno
 	// arrivals has a socket for each connection in the backlog, with the options that the listener had at its arrival.
@@ -57,6 +59,9 @@ func adopt(s *socket, opened *network.Socket) *inet {
 // apply tells package network of an option, given the value that getsockopt would return.
 func (i *inet) apply(o option, value []byte) syscall.Errno {
 	number := int(int32(order.Uint32(value)))
+	// Package network takes one number: for SO_LINGER the seconds, or -1 if it is off, and for a
+	// buffer the size that the program gave, which Linux doubles. For UDP, SO_REUSEADDR acts as
+	// SO_REUSEPORT does.
 	switch {
 	case o == lingers && number == 0:
 		number = -1
@@ -116,6 +121,8 @@ func (i *inet) keyFor(local syscall.Sockaddr) portKey {
 	return portKey{addrPort(local), i.socket.value(reusesAddress) != 0, i.socket.value(reusesPort) != 0}
 }
 
+// excludes reports whether two sockets cannot both be bound: their addresses overlap, and they do
+// not both have SO_REUSEADDR or both SO_REUSEPORT.
 func (a portKey) excludes(b portKey) bool {
 	overlaps := a.Addr() == b.Addr() || a.Addr().Is4() == b.Addr().Is4() && (a.Addr().IsUnspecified() || b.Addr().IsUnspecified())
 	return a.Port() == b.Port() && overlaps && !(a.reusesAddress && b.reusesAddress) && !(a.reusesPort && b.reusesPort)
@@ -158,6 +165,7 @@ func (i *inet) isListening() bool            { return i.socket.isStream() && i.I
 func (i *inet) available() int               { return i.Available() }
 
 func (i *inet) connect(_ *thread, remote syscall.Sockaddr) syscall.Errno {
+	// AF_UNSPEC dissolves the association. A linger time of 0 resets a connection.
 	if remote == nil {
 		if i.socket.isStream() || i.bound == nil {
 			i.SetOption(lingers.level, lingers.name, 0)
@@ -171,6 +179,8 @@ func (i *inet) connect(_ *thread, remote syscall.Sockaddr) syscall.Errno {
 	errno, wasConnecting := i.Dial(remote), i.isConnecting
 	i.isConnecting = errno == syscall.EINPROGRESS || errno == syscall.EALREADY
 	switch {
+	// Only the call that learns the outcome of an earlier connect needs more work. It reports a
+	// success as 0, and a failure leaves the socket as new.
 	case !wasConnecting || i.isConnecting:
 	case errno == syscall.EISCONN && i.HasPeer():
 		return 0
@@ -183,6 +193,7 @@ func (i *inet) connect(_ *thread, remote syscall.Sockaddr) syscall.Errno {
 	return errno
 }
 
+// noteArrivals adds to arrivals a socket for each new connection in the backlog.
 func (i *inet) noteArrivals() {
 	for listener := i.socket; len(i.arrivals) < i.Backlog(); {
 		s := newSocket(listener.family, listener.kind)
@@ -255,6 +266,7 @@ func (i *inet) events() uint32 { return i.Events() | when[uint32](i.refusal != 0
 
 func (i *inet) close() {
 	if i.use != nil {
+		// Unread bytes or a linger time of 0 make the close a reset, which leaves no TIME_WAIT.
 		resets := i.Available() > 0 || i.socket.value(lingers) != 0 && order.Uint32(i.socket.bytes(lingers)[4:]) == 0
 		if i.use.sockets--; !resets && (i.closesFirst || i.HasPeer() && i.Events()&pollEnd == 0) {
 			i.use.until = scheduler.Now() + timeWait
@@ -280,6 +292,7 @@ func (s *socket) destinationOf(got delivery) []byte {
 	if s.protocol() != syscall.IPPROTO_UDP || got.address == nil {
 		return nil
 	}
+	// The interfaces are 1 for lo and 2 for eth0; see devices.
 	ip, device := addrPort(got.address).Addr(), int32(1)
 	if !ip.IsLoopback() {
 		ip, device = ownIP(), 2
@@ -295,6 +308,7 @@ func (s *socket) destinationOf(got delivery) []byte {
 		return nil
 	}
 	header := syscall.Cmsghdr{Len: uint64(syscall.CmsgLen(len(data))), Level: int32(kind.level), Type: int32(kind.name)}
+	// A control message is padded to a multiple of 8 bytes.
 	return slices.Concat(bytesOf(header), data, make([]byte, -len(data)&7))
 }
 

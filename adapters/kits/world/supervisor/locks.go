@@ -12,6 +12,8 @@ import (
 	"time"
 )
 
+// These are F_OFD_GETLK, F_OFD_SETLK and F_OFD_SETLKW, in the same order as F_GETLK and its two
+// others.
 const getOpenFileLock, setOpenFileLock, awaitOpenFileLock = 36, 37, 38
 
 // A lock covers the bytes of a file from one offset up to another.
@@ -61,6 +63,7 @@ func (l lock) set() {
 		case old.kind == l.kind:
 			l.from, l.to = min(l.from, old.from), max(l.to, old.to)
 		default:
+			// Keep the parts of the old lock on either side. Empty ones are dropped below.
 			before, after := old, old
 			before.to, after.from = l.from, l.to
 			kept = append(kept, before, after)
@@ -91,10 +94,12 @@ func (l lock) wouldDeadlock(p *process, depth int) bool {
 	return obstacle.owner == p
 }
 
+// takeLock sets a lock once nothing excludes it, or fails with EAGAIN if it must not wait.
 func (t *thread) takeLock(l lock, waits bool) int64 {
 	defer delete(awaitedLocks, t)
 	for l.isExcluded() {
 		require(waits, syscall.EAGAIN)
+		// Linux detects deadlocks only among the locks that processes own.
 		if l.owner == t.process {
 			require(!l.wouldDeadlock(t.process, 0), syscall.EDEADLK)
 			awaitedLocks[t] = l
@@ -138,6 +143,7 @@ func (t *thread) lockRecord(f *file, command int, address uint64) int64 {
 	case given.Whence == io.SeekEnd:
 		l.from += f.kernel().rawStatus().Size
 	}
+	// A length of 0 means "to the end of the file", and a negative one the bytes before the start.
 	if end := l.from + given.Len; given.Len != 0 {
 		l.from, l.to = min(l.from, end), max(l.from, end)
 	}
@@ -158,6 +164,7 @@ func (t *thread) lockRecord(f *file, command int, address uint64) int64 {
 	return 0
 }
 
+// flock serves flock(fd, operation).
 func flock(t *thread, a args) int64 {
 	kind, isValid := map[int]int16{
 		syscall.LOCK_SH: syscall.F_RDLCK, syscall.LOCK_EX: syscall.F_WRLCK, syscall.LOCK_UN: syscall.F_UNLCK,

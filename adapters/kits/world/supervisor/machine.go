@@ -81,6 +81,8 @@ func (p *process) askDevice(request int, at uint64) int64 {
 			copy(list[i*requestSize:], d.name)
 			copy(list[i*requestSize+nameSize:], inet(d.address...))
 		}
+		// A struct ifconf has a size, and then a pointer. If that is null, only the size is asked
+		// for.
 		if buffer := get[uint64](p, at+8); buffer != 0 {
 			p.putSized(buffer, at, list)
 		} else {
@@ -98,6 +100,8 @@ func (p *process) askDevice(request int, at uint64) int64 {
 	index := slices.IndexFunc(devices(), func(d device) bool { return d.name == name })
 	require(index >= 0, syscall.ENODEV)
 	d := devices()[index]
+	// The answer follows the name in the struct ifreq. The netmask comes from the prefix length: 8
+	// gives 255.0.0.0, and 24 gives 255.255.255.0.
 	answer := map[int][]byte{
 		syscall.SIOCGIFFLAGS: bytesOf(d.flags), syscall.SIOCGIFINDEX: bytesOf(int32(index + 1)), syscall.SIOCGIFMTU: bytesOf[int32](largestPacket),
 		syscall.SIOCGIFADDR: inet(d.address...), syscall.SIOCGIFBRDADDR: inet(10, 0, 0, 255), syscall.SIOCGIFHWADDR: append([]byte{1, 0}, d.hardware()...),
@@ -108,6 +112,8 @@ func (p *process) askDevice(request int, at uint64) int64 {
 }
 
 func init() {
+	// getcpu(*cpu), sched_getparam(pid, *priority) and capget(*header, *capabilities) answer with
+	// zeros. The table has the position of the pointer, and the number of bytes.
 	for name, output := range map[string]struct{ position, size int }{
 		"getcpu": {0, 4}, "sched_getparam": {1, 4}, "capget": {1, 12},
 	} {
@@ -116,26 +122,33 @@ func init() {
 			return 0
 		})
 	}
+	// times(*usage) counts in ticks of 10 ms.
 	on("times", func(t *thread, a args) int64 {
 		const tick = 1e7
 		put(t.process, a[0], syscall.Tms{Utime: int64(t.process.spent) / tick})
 		return t.readClock(monotonic) / tick
 	})
+	// getrusage(who, *usage)
 	on("getrusage", func(t *thread, a args) int64 {
 		spent := when(a.int(0) == syscall.RUSAGE_SELF, t.process.spent) + when(a.int(0) == syscall.RUSAGE_THREAD, t.spent)
 		put(t.process, a[1], syscall.Rusage{Utime: syscall.NsecToTimeval(int64(spent))})
 		return 0
 	})
+	// getrandom(*buffer, size, flags)
 	on("getrandom", func(t *thread, a args) int64 { return t.fillRandomly(a[0], a[1]) })
+	// membarrier(command, ...)
 	on("membarrier", func(_ *thread, a args) int64 {
 		const query, allCommands = 0, 0x1ff
 		return when[int64](a.int(0) == query, allCommands)
 	})
 	// A thread never leaves its processor, and is preempted only in a system call, which no restartable sequence has.
+	// rseq(*area, size, flags) stores the processor's number, which is -1 after unregistering (flag
+	// 1).
 	on("rseq", func(t *thread, a args) int64 {
 		put(t.process, a[0], 0, -int32(a[2]&1))
 		return 0
 	})
+	// sched_getaffinity(pid, size, *mask) returns the bytes of the mask that it has written.
 	on("sched_getaffinity", func(t *thread, a args) int64 {
 		put(t.process, a[2], uint64(1))
 		return 8

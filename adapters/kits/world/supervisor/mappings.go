@@ -24,8 +24,10 @@ type mapping struct {
 type region struct{ from, to, offset, inode uint64 }
 
 func (p *process) sharedRegions() (regions []region) {
+	// Any one thread shows the maps of the process, and an ended process has none.
 	for _, t := range p.members[:min(len(p.members), 1)] {
 		for line := range strings.Lines(t.proc("maps")) {
+			// The permissions follow the addresses, as in "rw-s" for a shared map.
 			if _, rest, _ := strings.Cut(line, " "); rest[3] == 's' {
 				var r region
 				var permissions, device string
@@ -66,6 +68,8 @@ func dropUnmapped() {
 // mappingsMade counts the shared memory maps.
 var mappingsMade int
 
+// mmap serves mmap(address, length, protection, flags, fd, offset) for a file. The process opens
+// the supervisor's descriptor through /proc, maps that, and closes it.
 func mmap(t *thread, a args) int64 {
 	f := t.usableFile(a.int(4))
 	require(a[1] > 0, syscall.EINVAL)
@@ -77,6 +81,7 @@ func mmap(t *thread, a args) int64 {
 	if address == failure(syscall.EPERM) && a[2]&syscall.PROT_EXEC != 0 {
 		unsupported(t.name()+" loads the library "+real.path+" from a file system with the option noexec", "mount /dev/shm with exec")
 	}
+	// The C++ library is being loaded. Its random numbers must come from the seed too.
 	if address >= 0 && a[2]&syscall.PROT_EXEC != 0 && strings.HasPrefix(path.Base(real.path), "libstdc++.so") {
 		t.patchRandomDevice(real.path, uint64(address)-a[5])
 	}
@@ -88,8 +93,10 @@ func mmap(t *thread, a args) int64 {
 	}
 	added := mapping{uint64(address), uint64(address) + a[1], f}
 	f.users++
+	// The new map replaces those that lie within it.
 	t.dropMappings(func(m mapping) bool { return added.from <= m.from && m.to <= added.to })
 	t.mappings = slices.Insert(t.mappings, 0, added)
+	// Look for unmapped files now and then, or they would stay open for ever.
 	if mappingsMade++; mappingsMade%64 == 0 {
 		dropUnmapped()
 	}
@@ -104,6 +111,7 @@ func (p *process) mappingAt(address uint64) *mapping {
 	return nil
 }
 
+// mremap serves mremap(oldAddress, oldLength, newLength, flags, newAddress).
 func mremap(t *thread, a args) int64 {
 	address := t.inject("mremap", a[:]...)
 	if m := t.mappingAt(a[0]); m != nil && address >= 0 {
@@ -113,6 +121,8 @@ func mremap(t *thread, a args) int64 {
 	return address
 }
 
+// msync serves msync(address, length, flags). It syncs the bytes of each file that are mapped
+// there.
 func msync(t *thread, a args) int64 {
 	result := t.inject("msync", a[:]...) // which checks the arguments
 	if a[2]&syscall.MS_SYNC == 0 || len(t.mappings) == 0 || result == failure(syscall.EINVAL) {
@@ -133,6 +143,7 @@ func init() {
 	on("mmap", mmap)
 	on("mremap", mremap)
 	on("msync", msync)
+	// madvise(address, length, advice). A hole in a mapped file would bypass package disk.
 	on("madvise", func(t *thread, a args) int64 { // only MADV_REMOVE stops a thread
 		dropUnmapped()
 		if slices.ContainsFunc(t.mappings, func(m mapping) bool { return m.from < a[0]+a[1] && a[0] < m.to }) {

@@ -41,8 +41,10 @@ func (r *routing) receive(data []byte, isPeek bool) (got delivery, errno syscall
 	return got, 0
 }
 
+// send queues the whole answer to a request for all links, addresses or routes.
 func (r *routing) send(_ *thread, request []byte, _ envelope) (int, syscall.Errno) {
 	require(len(request) > syscall.SizeofNlMsghdr, syscall.EINVAL)
+	// A struct nlmsghdr has its type at byte 4, its flags at 6, and its sequence number at 8.
 	kind, family := order.Uint16(request[4:]), request[syscall.SizeofNlMsghdr]
 	isKnown := kind == syscall.RTM_GETLINK || kind == syscall.RTM_GETADDR || kind == syscall.RTM_GETROUTE
 	if !isKnown || order.Uint16(request[6:])&syscall.NLM_F_DUMP == 0 {
@@ -53,6 +55,7 @@ func (r *routing) send(_ *thread, request []byte, _ envelope) (int, syscall.Errn
 		header := syscall.NlMsghdr{Len: uint32(syscall.SizeofNlMsghdr + len(body)), Type: kind, Flags: syscall.NLM_F_MULTI, Seq: order.Uint32(request[8:])}
 		r.unread = slices.Concat(r.unread, bytesOf(header), body)
 	}
+	// An attribute is its length, its type and its value, padded to a multiple of 4 bytes.
 	attribute := func(kind uint16, value []byte) []byte {
 		return slices.Concat(bytesOf(uint16(4+len(value)), kind), value, make([]byte, -len(value)&3))
 	}

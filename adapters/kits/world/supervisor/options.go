@@ -24,6 +24,7 @@ func ofIPv6(name int) option   { return option{syscall.IPPROTO_IPV6, name} }
 
 // The options that the supervisor reads by itself.
 var (
+	// 15 is SO_REUSEPORT, which package syscall lacks.
 	reusesAddress, reusesPort  = ofSocket(syscall.SO_REUSEADDR), ofSocket(15)
 	readTimeout, writeTimeout  = ofSocket(syscall.SO_RCVTIMEO), ofSocket(syscall.SO_SNDTIMEO)
 	sendBuffer, receiveBuffer  = ofSocket(syscall.SO_SNDBUF), ofSocket(syscall.SO_RCVBUF)
@@ -101,6 +102,7 @@ var optionForms = map[option]optionForm{
 }
 
 // knownOption allows the options of that table.
+// The level and the name are the arguments 1 and 2 of both calls.
 var knownOption = limit{func(a args) string {
 	o := option{a.int(1), a.int(2)}
 	if _, isKnown := optionForms[o]; isKnown {
@@ -119,6 +121,7 @@ func (s *socket) protocol() int {
 	return syscall.IPPROTO_UDP
 }
 
+// hasLevel reports whether the socket has the options of a level, such as IPPROTO_TCP.
 func (s *socket) hasLevel(level int) bool {
 	return level == syscall.SOL_SOCKET || s.protocol() != 0 &&
 		(level == syscall.IPPROTO_IP || level == s.protocol() || level == syscall.IPPROTO_IPV6 && s.family == syscall.AF_INET6)
@@ -141,16 +144,19 @@ func (s *socket) peerCredentials() []byte {
 	return bytesOf[int32](0, -1, -1)
 }
 
+// setsockopt serves setsockopt(fd, level, name, *value, size). Its errors are those of Linux.
 func setsockopt(t *thread, a args) int64 {
 	const leastSendBuffer, leastReceiveBuffer, largestBuffer = 4608, 2304, 8 << 20
 	s, o := t.socket(a.int(0)), option{a.int(1), a.int(2)}
 	form := optionForms[o]
 	require(s.hasLevel(o.level) || s.family != syscall.AF_UNIX, syscall.EOPNOTSUPP)
 	require(s.hasLevel(o.level) && form.get == nil, syscall.ENOPROTOOPT)
+	// Only a text, or an option of IPv4, may be shorter than its usual value.
 	require(a.int(4) >= len(form.usual) || a.int(4) > 0 && (form.isText || o.level == syscall.IPPROTO_IP), syscall.EINVAL)
 	value := make([]byte, len(form.usual))
 	t.peek(a[3], value[:min(a.int(4), len(value))])
 	given := order.Uint32(value)
+	// The value is a struct timeval, whose microseconds follow the seconds.
 	timeout := func() time.Duration {
 		require(get[uint64](t.process, a[3]+8) < 1e6, syscall.EDOM)
 		return t.durationAt(a[3], time.Microsecond)
@@ -159,6 +165,7 @@ func setsockopt(t *thread, a args) int64 {
 	case o == ofIPv4(syscall.IP_TTL) && int32(given) == -1:
 		value = form.usual
 	case form.most != 0:
+		// From 1 to form.most: a 0 wraps around.
 		require(given-1 < form.most, syscall.EINVAL)
 	case form.isFlag:
 		value = bytesOf(min(given, 1))
@@ -169,6 +176,7 @@ func setsockopt(t *thread, a args) int64 {
 	case o == leastToRead:
 		value = bytesOf(cmp.Or(given, 1))
 		defer s.wake()
+	// Linux doubles the size of a buffer.
 	case o == sendBuffer:
 		value = bytesOf(max(2*min(given, largestBuffer/2), leastSendBuffer))
 	case o == receiveBuffer:
@@ -183,6 +191,7 @@ func setsockopt(t *thread, a args) int64 {
 	return 0
 }
 
+// getsockopt serves getsockopt(fd, level, name, *value, *size).
 func getsockopt(t *thread, a args) int64 {
 	s, o := t.socket(a.int(0)), option{a.int(1), a.int(2)}
 	require(s.hasLevel(o.level) || s.family == syscall.AF_INET6, syscall.EOPNOTSUPP)

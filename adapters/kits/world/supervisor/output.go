@@ -62,11 +62,13 @@ var (
 
 // end ends this life, since the client or the server has ended.
 func (o *output) end(status syscall.WaitStatus, isClient bool) {
+	// If the last line is unfinished, a newline passes it on.
 	o.write([]byte("\n"[:min(len(o.last)-o.passed, 1)]))
 	text := strings.TrimSpace(colour.ReplaceAllString(string(o.last), ""))
 	if isClient {
 		link.Fail(cmp.Or(text[strings.LastIndexByte(text, '\n')+1:], "the adapter has ended: let its methods raise instead"))
 	}
+	// Go exits with 2 after a panic.
 	if found := goPanic.FindAllStringIndex(text, -1); found != nil && status.ExitStatus() == 2 {
 		link.End("panic: " + text[found[len(found)-1][1]:])
 	}
@@ -75,6 +77,7 @@ func (o *output) end(status syscall.WaitStatus, isClient bool) {
 	if status.Signaled() {
 		link.End("panic: " + strings.TrimSuffix(fmt.Sprintf("signal %q: %s", status.Signal(), reason), ": "))
 	}
+	// The world quotes the last line of the output, so the reason is repeated there.
 	if reason = cmp.Or(reason, lastStack.FindStringSubmatch(text)[1], lastError.FindStringSubmatch(text)[1]); reason != "" && !strings.HasSuffix(text, reason) {
 		fmt.Println(reason)
 	}

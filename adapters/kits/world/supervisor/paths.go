@@ -48,6 +48,8 @@ var forwarded = map[string]string{
 func forwardBy(name, signature string) handler {
 	trap, words := uintptr(numberOf(name)), strings.Fields(signature)
 	return func(t *thread, a args) int64 {
+		// own has the arguments for the supervisor's call, and buffers the memory to which they
+		// point.
 		var own []uintptr
 		var buffers [][]byte
 		pass := func(data []byte) {
@@ -67,6 +69,7 @@ func forwardBy(name, signature string) handler {
 				pass([]byte(t.text(a[position]) + "\x00"))
 			case word == "path":
 				pass([]byte(t.resolve(workingDir, a[position]) + "\x00"))
+			// An empty path means the descriptor itself. Any other is passed as an absolute path.
 			case word == "at" && t.isItself(a[position], a[position+1]):
 				own = append(own, t.real(a.int(position)))
 				pass([]byte{0})
@@ -169,7 +172,10 @@ var unnamedFiles int
 
 func isUnnamed(name string) bool { return strings.HasPrefix(name, unnamedDir) }
 
+// open returns a new descriptor for an absolute path, or an error. The path may name an open file
+// (/proc/self/fd/3), a simulated file of the machine (/etc/hosts), or a file on the disk.
 func (t *thread) open(name string, flags int, mode uint64) int64 {
+	// These flags act only during the call. The file keeps the others.
 	const usedUp = syscall.O_CREAT | syscall.O_EXCL | syscall.O_NOCTTY | syscall.O_TRUNC | syscall.O_CLOEXEC
 	t.requireFreeDescriptor()
 	closesOnExec, kept, own := flags&syscall.O_CLOEXEC != 0, flags&^usedUp|largeFile, t.descriptorAt(name)
@@ -224,6 +230,8 @@ func (t *thread) openReally(name string, flags int, mode uint64) int64 {
 		if number >= 0 && isNew {
 			touchParent(name)
 		}
+		// ENXIO says that a named pipe has no reader. A blocking open waits for one, and tries
+		// again.
 		if number != failure(syscall.ENXIO) || flags&syscall.O_NONBLOCK != 0 {
 			return number
 		}
@@ -261,6 +269,7 @@ func (k *kernelFile) name() string {
 }
 
 // openat2 serves the calls that restrict nothing.
+// The arguments are (dirFd, *path, *how, size).
 func openat2(t *thread, a args) int64 {
 	how := get[struct{ flags, mode, restrictions uint64 }](t.process, a[2])
 	if how.restrictions != 0 {
@@ -328,8 +337,10 @@ func (t *thread) rename(from, to string, flags uint64) int64 {
 	return 0
 }
 
+// linkat serves linkat(oldDirFd, *oldPath, newDirFd, *newPath, flags).
 func linkat(t *thread, a args) int64 {
 	from, to := t.pathOf(a[0], a[1], a[4]), t.resolve(a[2], a[3])
+	// A file of O_TMPFILE gets its first name.
 	if isUnnamed(from) {
 		return t.rename(from, to, noReplace)
 	}
@@ -357,12 +368,16 @@ func init() {
 	for name, signature := range forwarded {
 		on(name, forwardBy(name, signature))
 	}
+	// openat(dirFd, *path, flags, mode)
 	on("openat", func(t *thread, a args) int64 { return t.open(t.absolute(a[0], t.text(a[1])), a.int(2), a[3]) })
 	on("openat2", openat2)
+	// renameat2(oldDirFd, *oldPath, newDirFd, *newPath, flags)
 	on("renameat2", func(t *thread, a args) int64 { return t.rename(t.resolve(a[0], a[1]), t.resolve(a[2], a[3]), a[4]) })
 	on("linkat", linkat)
+	// unlinkat(dirFd, *path, flags) and symlinkat(*target, dirFd, *path)
 	on("unlinkat", changesNames(forwardBy("unlinkat", "at n"), 1))
 	on("symlinkat", changesNames(forwardBy("symlinkat", "text at"), 2))
+	// mknodat(dirFd, *path, mode) and mkdirat(dirFd, *path, mode)
 	on("mknodat", func(t *thread, a args) int64 { return t.makeNode(t.resolve(a[0], a[1]), a[2]) })
 	on("mkdirat", func(t *thread, a args) int64 {
 		name := t.resolve(a[0], a[1])
@@ -381,6 +396,7 @@ func init() {
 		})
 	}
 	seek := forwardBy("lseek", "fd n n")
+	// lseek(fd, offset, whence)
 	on("lseek", func(t *thread, a args) int64 {
 		// Package disk reorders the entries of a directory, whose offsets then mean nothing.
 		if k := t.file(a.int(0)).kernel(); k != nil && k.kind == syscall.S_IFDIR && a[1] != 0 {
@@ -388,10 +404,12 @@ func init() {
 		}
 		return seek(t, a)
 	})
+	// umask(mask) returns the old mask.
 	on("umask", func(t *thread, a args) int64 {
 		defer func() { t.umask = a[0] & 0o777 }()
 		return int64(t.umask)
 	})
+	// memfd_create(*name, flags)
 	on("memfd_create", func(t *thread, a args) int64 {
 		created := &file{stream: newKernelFile(newMemoryFile(a[1]), ""), flags: syscall.O_RDWR | largeFile}
 		return t.install(created, 0, a[1]&memoryFileClosesOnExec != 0)
@@ -400,12 +418,14 @@ func init() {
 	on("fchdir", func(t *thread, a args) int64 {
 		return t.changeDir(streamOf[*kernelFile](t.process, a.int(0), syscall.ENOTDIR).path)
 	})
+	// getcwd(*buffer, size)
 	on("getcwd", func(t *thread, a args) int64 {
 		require(uint64(len(t.dir)) < a[1], syscall.ERANGE)
 		t.poke(a[0], []byte(t.dir+"\x00"))
 		return int64(len(t.dir) + 1)
 	})
 
+	// The older calls lack the directories or the flags of the general ones.
 	const here = workingDir
 	for older, general := range map[string]string{"open": "openat", "mkdir": "mkdirat", "mknod": "mknodat", "readlink": "readlinkat"} {
 		alias(older, general, func(a args) args { return args{here, a[0], a[1], a[2]} })

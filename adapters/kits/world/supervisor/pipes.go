@@ -19,6 +19,7 @@ const (
 // A pipe is one end of a pipe, or an eventfd. Its events change only by a call on one of the ends.
 type pipe struct {
 	kernelFile
+	// own is the open file of this end, and current has its events at the last refresh.
 	own     *file
 	shared  *pipeEnds
 	current uint32
@@ -70,6 +71,7 @@ func (p *pipe) read(data []byte) (int, syscall.Errno) {
 func (p *pipe) write(data []byte) (int, syscall.Errno) {
 	defer p.refresh()
 	count, errno := p.kernelFile.write(data)
+	// Each write is an edge for the readers' epoll, even if they were ready before.
 	for _, end := range p.shared.ends {
 		end.own.edges += when(count > 0 && end.own.allows(false), 1)
 	}
@@ -92,6 +94,7 @@ func (t *thread) joinNamedPipe(k *kernelFile, flags int, closesOnExec bool) int6
 	}
 	shared := namedPipes[k.fileID]
 	end, writers := shared.add(k, flags), shared.writers
+	// A writer that has come and gone meanwhile also ends the wait.
 	if flags&syscall.O_NONBLOCK == 0 && t.await(never, func() bool { return shared.has(true) || shared.writers > writers }) != 0 {
 		end.close()
 		return t.restartOrFail()
@@ -110,6 +113,7 @@ func newCounter(initial, flags uint64) *pipe {
 	return new(pipeEnds).add(newKernelFile(number, ""), syscall.O_RDWR|int(flags&syscall.O_NONBLOCK))
 }
 
+// pipe2 serves pipe2(*fds, flags), which needs two free descriptors.
 func pipe2(t *thread, a args) int64 {
 	require(t.freeDescriptor(t.freeDescriptor(0)+1) < t.mostDescriptors, syscall.EMFILE)
 	var shared pipeEnds
@@ -125,6 +129,7 @@ func pipe2(t *thread, a args) int64 {
 func init() {
 	on("pipe2", pipe2)
 	alias("pipe", "pipe2", func(a args) args { return args{a[0]} })
+	// eventfd2(initial, flags)
 	on("eventfd2", func(t *thread, a args) int64 {
 		return t.install(newCounter(a[0], a[1]).own, 0, a[1]&syscall.O_CLOEXEC != 0)
 	})

@@ -53,6 +53,7 @@ func (f *file) edgeCount() int {
 	return f.edges
 }
 
+// milliseconds returns the deadline for an argument that is a timeout in milliseconds.
 func milliseconds(a args, position int) time.Duration {
 	return deadlineAfter(time.Duration(a.int(position)) * time.Millisecond)
 }
@@ -83,6 +84,9 @@ func (t *thread) pollArray(address, length uint64, deadline time.Duration) int64
 }
 
 // selectIn is select(2), whose timeout has a fraction in some unit.
+// The arguments are (fdCount, *readSet, *writeSet, *exceptSet, *timeout). A set has a bit for each
+// descriptor, and may be null. The call leaves the ready ones in the sets, and the rest in the
+// timeout.
 func selectIn(unit time.Duration) handler {
 	wanted := [3]uint32{pollIn, pollOut, syscall.EPOLLPRI}
 	reported := [3]uint32{pollIn | pollFailed, pollOut | syscall.EPOLLERR, syscall.EPOLLPRI}
@@ -139,6 +143,8 @@ type epoll struct {
 	interests []*interest
 }
 
+// happened returns the events to report. A closed file has none, and an edge-triggered one has none
+// until its next edge.
 func (i *interest) happened() uint32 {
 	if i.file.users == 0 || i.events&edgeTriggered != 0 && i.seen == i.file.edgeCount() {
 		return 0
@@ -156,6 +162,8 @@ func (e *epoll) isWatchedBy(f *file) bool {
 	return isEpoll && (other == e || slices.ContainsFunc(other.interests, func(i *interest) bool { return e.isWatchedBy(i.file) }))
 }
 
+// epollControl serves epoll_ctl(epollFd, operation, fd, *event). A change is a removal and an
+// addition.
 func epollControl(t *thread, a args) int64 {
 	own, f := t.file(a.int(0)), t.file(a.int(2))
 	require(f.isStream, syscall.EPERM)
@@ -180,6 +188,7 @@ func epollControl(t *thread, a args) int64 {
 	return 0
 }
 
+// epollWait serves the calls whose arguments begin with (epollFd, *events, mostEvents).
 func (t *thread) epollWait(a args, deadline time.Duration) int64 {
 	e := streamOf[*epoll](t.process, a.int(0), syscall.EINVAL)
 	require(a.int(2) > 0, syscall.EINVAL)
@@ -205,6 +214,7 @@ func (t *thread) epollWait(a args, deadline time.Duration) int64 {
 }
 
 func init() {
+	// poll(*entries, count, milliseconds) and ppoll(*entries, count, *timeout, *signalMask)
 	on("poll", func(t *thread, a args) int64 { return t.pollArray(a[0], a[1], milliseconds(a, 2)) })
 	on("ppoll", masked(3, func(t *thread, a args) int64 { return t.pollArray(a[0], a[1], t.deadlineAt(a[2], relative)) }))
 	on("select", selectIn(time.Microsecond))
@@ -212,6 +222,7 @@ func init() {
 	on("epoll_create1", func(t *thread, a args) int64 { return t.installStream(&epoll{}, a[0]) })
 	alias("epoll_create", "epoll_create1", func(args) args { return args{} })
 	on("epoll_ctl", epollControl)
+	// The arguments 3 and 4 are the timeout, in milliseconds or as a pointer, and the signal mask.
 	on("epoll_pwait", masked(4, func(t *thread, a args) int64 { return t.epollWait(a, milliseconds(a, 3)) }))
 	on("epoll_pwait2", masked(4, func(t *thread, a args) int64 { return t.epollWait(a, t.deadlineAt(a[3], relative)) }))
 	alias("epoll_wait", "epoll_pwait", func(a args) args { return args{a[0], a[1], a[2], a[3]} })

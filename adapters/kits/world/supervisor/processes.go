@@ -30,10 +30,11 @@ type process struct {
 	onEnd  func(syscall.WaitStatus)
 	// hasImage is set once prepareImage has given it its pages, and sharesMemory from a vfork up to an execve.
 	hasImage, sharesMemory bool
-	published              [2]int64
-	counted                uint64        // the readings of the processor's counter
-	spent                  time.Duration // on the processor
-	futexWaits             []*futexWaiter
+	// published has the two clocks as they were last written into its memory; see publishTime.
+	published  [2]int64
+	counted    uint64        // the readings of the processor's counter
+	spent      time.Duration // on the processor
+	futexWaits []*futexWaiter
 	// alarm is the timer of setitimer(2), and signalTimers has those of timer_create(2) by their ids.
 	alarm        *timer
 	signalTimers []*signalTimer
@@ -65,13 +66,16 @@ type thread struct {
 	// maskAt is the address of the signal mask that the current call waits with, or 0 for the thread's own.
 	maskAt uint64
 	// hasSignal is set if a signal may be pending.
-	hasSignal        bool
+	hasSignal bool
+	// calls counts all its calls, and idleCalls those in a row that look like a busy loop.
+	// busySince is the time at which serve last checked that the clock moves.
 	calls, idleCalls int
 	busySince        time.Duration
-	wakeup           chan struct{}
-	timer            *time.Timer
-	awaits           func() bool
-	buffer           []byte
+	// wakeup and timer end a wait, and awaits is the condition of that wait; see waiting.go.
+	wakeup chan struct{}
+	timer  *time.Timer
+	awaits func() bool
+	buffer []byte
 }
 
 var (
@@ -140,6 +144,7 @@ const (
 // cloneArguments is the start of a struct clone_args.
 type cloneArguments struct{ flags, pidfd, childsCopy, parentsCopy, signal, stack, stackSize, storage uint64 }
 
+// clone3 serves clone3(*arguments, size).
 func clone3(t *thread, a args) int64 {
 	const clearsHandlers = 1 << 32
 	given := get[cloneArguments](t.process, a[0])
@@ -149,6 +154,8 @@ func clone3(t *thread, a args) int64 {
 	return t.clone(given.flags, given.parentsCopy, given.childsCopy)
 }
 
+// clone serves clone(flags, stack, *parentsCopy, *childsCopy, storage). The copies get the child's
+// id.
 func clone(t *thread, a args) int64 {
 	if a[0]&wantsPidfd != 0 { // the process has no real descriptors
 		t.regs.rdi &^= wantsPidfd
@@ -175,6 +182,7 @@ func (t *thread) clone(flags, parentsCopy, childsCopy uint64) int64 {
 		child = p.newThread(p.pid, p.id)
 	}
 	child.awaitStop()
+	// The kernel has stored real ids, which are now replaced by the simulated one.
 	child.clearedAtExit = when(flags&syscall.CLONE_CHILD_CLEARTID != 0, childsCopy)
 	put(child.process, when(flags&syscall.CLONE_CHILD_SETTID != 0, childsCopy), int32(child.id))
 	put(t.process, when(flags&syscall.CLONE_PARENT_SETTID != 0, parentsCopy), int32(child.id))
@@ -189,6 +197,7 @@ func (t *thread) clone(flags, parentsCopy, childsCopy uint64) int64 {
 	return int64(child.id)
 }
 
+// execve serves execve(*path, *arguments, *variables).
 func execve(t *thread, a args) int64 {
 	if len(t.members) > 1 {
 		decline("while other threads run", syscall.ENOSYS)
@@ -196,6 +205,7 @@ func execve(t *thread, a args) int64 {
 	name := t.locate(workingDir, t.text(a[0])) // the real working directory has never changed
 	var real syscall.Stat_t
 	wall.Directly(func() { syscall.Stat(name, &real) })
+	// The kernel would load the real file, and not the server's private copy.
 	if own := t.statusOf(name, 0); idOf(own) != idOf(real) && own.Mode&syscall.S_IFMT == syscall.S_IFREG {
 		decline("of a file that was written in the run", syscall.EACCES)
 	}
@@ -204,6 +214,7 @@ func execve(t *thread, a args) int64 {
 		t.regs.rdi = scratch
 		t.setRegisters(&t.regs)
 	}
+	// Without the event for a new program, the call has failed.
 	if !t.resume(syscall.PTRACE_SYSCALL) {
 		return int64(t.regs.rax)
 	}
@@ -226,6 +237,7 @@ func exit(t *thread, a args) int64 {
 	if t.releaseRobustLocks(); t.tid != t.pid || len(t.members) == 1 {
 		return byKernel
 	}
+	// So the first thread only seems to exit, and stays stopped until it is the last.
 	t.isLeaving = true
 	put(t.process, t.clearedAtExit, int32(0))
 	t.wakeOwn(t.clearedAtExit, 1, anyBit)
@@ -276,6 +288,7 @@ func (p *process) end(status syscall.WaitStatus) {
 	for _, child := range p.children { // which may have asked for a signal
 		child.notify()
 	}
+	// No zombie stays if the parent has ended, or ignores SIGCHLD.
 	if parent := p.parent; parent.status != nil || parent.members[0].signals("SigIgn")&bit(syscall.SIGCHLD) != 0 {
 		p.reap()
 	}
@@ -316,6 +329,7 @@ func (p *process) installHandle(target *process, flags uint64) int64 {
 }
 
 // selects returns the test for the processes that an id means in kill(2) and wait4(2).
+// -1 means all, 0 the caller's group, and any other negative number the group with that id.
 func (t *thread) selects(id int) func(*process) bool {
 	return func(p *process) bool { return id == -1 || id == p.id || cmp.Or(-id, t.group) == p.group }
 }
@@ -348,6 +362,7 @@ func (t *thread) awaitChild(isMeant func(*process) bool, options uint64) (child 
 	return child, 0
 }
 
+// wait4 serves wait4(pid, *status, options, *usage).
 func wait4(t *thread, a args) int64 {
 	child, result := t.awaitChild(t.selects(a.int(0)), a[2])
 	if child == nil {
@@ -358,6 +373,7 @@ func wait4(t *thread, a args) int64 {
 	return int64(child.id)
 }
 
+// waitid serves waitid(kindOfID, id, *info, options, *usage).
 func waitid(t *thread, a args) int64 {
 	const ofAll, byID, byGroup, byHandle, hasExited, isKilled = 0, 1, 2, 3, 1, 2
 	id := a.int(1)
@@ -395,6 +411,7 @@ func init() {
 	})
 	on("wait4", wait4)
 	on("waitid", waitid)
+	// pidfd_open(pid, flags)
 	on("pidfd_open", func(t *thread, a args) int64 {
 		require(a.int(0) > 0, syscall.EINVAL)
 		return t.installHandle(t.processWithID(a.int(0)), a[1])

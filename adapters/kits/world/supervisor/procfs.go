@@ -1,4 +1,6 @@
-// This file has the files in /proc that show a process's id, descriptors, threads and working directory. The real ones would differ.
+// This file simulates the files in /proc that show a traced process's id, descriptors, threads and
+// working directory. The real ones would be wrong: the program sees a simulated id (id, while pid is
+// the real one), and its descriptors and working directory exist only in the supervisor.
 
 package supervisor
 
@@ -102,6 +104,7 @@ func (t *thread) targetInProc(dir uint64, given string) string {
 }
 
 // readsProcLinks returns a handler for readlinkat that knows those links.
+// The arguments are (dirFd, *path, *buffer, size).
 func readsProcLinks(readOther handler) handler {
 	return func(t *thread, a args) int64 {
 		target := t.targetInProc(a[0], t.text(a[1]))
@@ -115,6 +118,7 @@ func readsProcLinks(readOther handler) handler {
 }
 
 // listsProc returns a handler for getdents64 that lists the descriptors and threads of the process.
+// The arguments are (fd, *buffer, size).
 func listsProc(listOther handler) handler {
 	return func(t *thread, a args) int64 {
 		k := streamOf[*kernelFile](t.process, a.int(0), syscall.ENOTDIR)
@@ -139,6 +143,8 @@ func listsProc(listOther handler) handler {
 		var batch []byte
 		for _, number := range numbers {
 			if int64(number) >= k.position() && len(batch)+size <= a.int(2) {
+				// A struct linux_dirent64: the inode, the next offset, the size, the kind, and the
+				// padded name.
 				entry := binary.LittleEndian.AppendUint16(bytesOf(number+1, number+1), size)
 				batch = append(batch, append(strconv.AppendInt(append(entry, kind), int64(number), 10), make([]byte, size)...)[:size]...)
 				raw(syscall.SYS_LSEEK, k.number, uintptr(number+1))

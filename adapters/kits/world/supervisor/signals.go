@@ -35,6 +35,7 @@ const (
 // signalsSent grows with each signal.
 var signalsSent int
 
+// bit returns the set that has only one signal.
 func bit[T ~int | ~int32](signal T) uint64 { return 1 << uint(signal-1) }
 
 // sent returns a signal of this process.
@@ -42,6 +43,7 @@ func (p *process) sent(signal syscall.Signal, code int32) signalInfo {
 	return signalInfo{signal: int32(signal), code: code, sender: int32(p.id), user: int32(syscall.Getuid())}
 }
 
+// carried returns the signal in the form in which the kernel accepts it; see carriedCode.
 func (info signalInfo) carried() *signalInfo {
 	info.code, info.errno = byQueue, carriedCode+info.code
 	return &info
@@ -105,12 +107,15 @@ func (t *thread) prepareDelivery(signal syscall.Signal) {
 	t.ptrace(syscall.PTRACE_GETSIGINFO, 0, unsafe.Pointer(&info))
 	info = t.taken(info)
 	t.ptrace(syscall.PTRACE_SETSIGINFO, 0, unsafe.Pointer(&info))
+	// A signal that is neither ignored nor caught is about to kill the process.
 	if t.onEnd == nil && bit(signal)&(ignoredByDefault|t.signals("SigIgn", "SigCgt")) == 0 {
 		t.beforeEnd()
 	}
 }
 
 // signals returns the union of some sets in the thread's status; see proc_pid_status(5).
+// SigPnd and ShdPnd are pending for the thread and for its process. SigBlk, SigIgn and SigCgt are
+// blocked, ignored and caught.
 func (t *thread) signals(sets ...string) (union uint64) {
 	status := t.proc("status")
 	for _, name := range sets {
@@ -145,6 +150,8 @@ func (t *thread) isInterrupted() bool {
 	return t.hasSignal
 }
 
+// action asks the kernel for the handler of a signal. Here and below, 8 is the size of a signal
+// set.
 func (t *thread) action(signal syscall.Signal) signalAction {
 	t.inject("rt_sigaction", uint64(signal), 0, scratch, 8)
 	return get[signalAction](t.process, scratch)
@@ -186,6 +193,7 @@ func (t *thread) takeSignal(wanted uint64) (info signalInfo, exists bool) {
 	return t.taken(get[signalInfo](t.process, infoAt)), true
 }
 
+// sigtimedwait serves rt_sigtimedwait(*set, *info, *timeout).
 func sigtimedwait(t *thread, a args) int64 {
 	wanted := get[uint64](t.process, a[0])
 	errno := t.block(t.deadlineAt(a[2], relative), func() bool { return t.queued()&wanted != 0 })
@@ -238,6 +246,7 @@ func (r *signalReader) read(data []byte) (count int, errno syscall.Errno) {
 	return count, syscall.Errno(when(count == 0, int(syscall.EAGAIN)))
 }
 
+// signalfd4 serves signalfd4(fd, *set, size, flags). An fd of -1 asks for a new one.
 func signalfd4(t *thread, a args) int64 {
 	number := int64(a.int(0))
 	if number == -1 {
@@ -285,6 +294,7 @@ func (t *thread) given(signal int, address uint64) signalInfo {
 }
 
 func init() {
+	// kill(pid, signal)
 	on("kill", func(t *thread, a args) int64 {
 		var targets []signalTarget
 		for p := range slices.Values(processes) {
@@ -293,17 +303,21 @@ func init() {
 				targets = append(targets, p)
 			}
 		}
+		// Linux also takes the id of a thread for that of its process.
 		if other := threadWithID(a.int(0)); other != nil && targets == nil {
 			targets = append(targets, other.process)
 		}
 		return t.kill(t.sent(syscall.Signal(a.int(1)), byProcess), targets...)
 	})
+	// tgkill(pid, tid, signal)
 	on("tgkill", func(t *thread, a args) int64 {
 		return t.kill(t.sent(syscall.Signal(a.int(2)), byThread), threadIn(a.int(0), a.int(1)))
 	})
 	alias("tkill", "tgkill", func(a args) args { return args{0, a[0], a[1]} })
+	// rt_sigqueueinfo(pid, signal, *info) and rt_tgsigqueueinfo(pid, tid, signal, *info)
 	on("rt_sigqueueinfo", func(t *thread, a args) int64 { return t.kill(t.given(a.int(1), a[2]), t.processWithID(a.int(0))) })
 	on("rt_tgsigqueueinfo", func(t *thread, a args) int64 { return t.kill(t.given(a.int(2), a[3]), threadIn(a.int(0), a.int(1))) })
+	// pidfd_send_signal(pidfd, signal, *info, flags)
 	on("pidfd_send_signal", func(t *thread, a args) int64 {
 		target, info := streamOf[*processHandle](t.process, a.int(0), syscall.EBADF).target, t.sent(syscall.Signal(a.int(1)), byProcess)
 		if require(slices.Contains(processes, target), syscall.ESRCH); a[2] != 0 {

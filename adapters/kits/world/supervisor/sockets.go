@@ -81,6 +81,7 @@ func (s *socket) isStream() bool { return s.kind == syscall.SOCK_STREAM }
 
 func (s *socket) events() uint32 {
 	events := s.endpoint.events()
+	// An open TCP connection is not readable with fewer bytes than SO_RCVLOWAT.
 	if count := s.endpoint.available(); count > 0 && events&pollEnd == 0 && s.protocol() == syscall.IPPROTO_TCP && count < s.value(leastToRead) {
 		return events &^ pollIn
 	}
@@ -160,6 +161,7 @@ func (p *process) putSized(at, sizeAt uint64, data []byte) {
 	put(p, sizeAt, int32(len(data)))
 }
 
+// openSocket serves socket(family, kind|flags, protocol).
 func openSocket(t *thread, a args) int64 {
 	s, protocol := newSocket(a.int(0), a.int(1)&socketKind), a.int(2)
 	switch {
@@ -176,6 +178,8 @@ func openSocket(t *thread, a args) int64 {
 	return t.installSocket(s, a[1])
 }
 
+// connect serves connect(fd, *address, size). If it blocks, it asks the endpoint again for the
+// outcome.
 func connect(t *thread, a args) int64 {
 	s, remote := t.socket(a.int(0)), t.address(a[1], a[2])
 	t.pause()
@@ -193,6 +197,7 @@ func connect(t *thread, a args) int64 {
 	return failure(s.endpoint.connect(t, remote))
 }
 
+// accept4 serves accept4(fd, *address, *size, flags).
 func accept4(t *thread, a args) int64 {
 	s := t.socket(a.int(0))
 	require(s.kind != syscall.SOCK_DGRAM, syscall.EOPNOTSUPP)
@@ -217,10 +222,12 @@ func (t *thread) receiveFrom(s *socket, vectors []vector, flags uint64) (got del
 	require(flags&syscall.MSG_ERRQUEUE == 0, syscall.EAGAIN)
 	require(flags&syscall.MSG_OOB == 0, syscall.EINVAL) // nobody can send such a byte
 	data, isPeek, least := t.room(vectors), flags&syscall.MSG_PEEK != 0, 0
+	// least is the number of bytes for which the call waits: SO_RCVLOWAT, or all with MSG_WAITALL.
 	if s.isStream() && (!isPeek || s.family != syscall.AF_UNIX) {
 		least = min(max(s.value(leastToRead), when(flags&syscall.MSG_WAITALL != 0, len(data))), len(data))
 	}
 	hasEnded := func() bool { return s.endpoint.events()&pollEnd != 0 }
+	// A peek leaves its bytes there, so only further bytes are worth another attempt.
 	isReady := func() bool {
 		return hasEnded() || s.endpoint.events()&pollIn != 0 && (!isPeek || got.count == 0 || s.endpoint.available() > got.count)
 	}
@@ -237,6 +244,8 @@ func (t *thread) receiveFrom(s *socket, vectors []vector, flags uint64) (got del
 			return errno
 		}
 		got = next
+		// Wait for more if there are too few, unless passed files or the end of the stream stop the
+		// read.
 		if got.count += done; next.count > 0 && got.count < least && got.files == nil && !(isPeek && hasEnded()) {
 			return syscall.EAGAIN
 		}
@@ -248,6 +257,7 @@ func (t *thread) receiveFrom(s *socket, vectors []vector, flags uint64) (got del
 	if got.count > 0 {
 		t.idleCalls = 0
 	}
+	// With MSG_TRUNC, the result is a datagram's whole length, and TCP discards the bytes.
 	wantsLength := flags&syscall.MSG_TRUNC != 0
 	if !wantsLength || s.protocol() != syscall.IPPROTO_TCP {
 		t.scatter(vectors, data[:got.count])
@@ -263,6 +273,7 @@ func (t *thread) sendTo(s *socket, data []byte, flags uint64, with envelope) int
 	return t.send(s.own, data, flags|when[uint64](!s.isStream(), syscall.MSG_NOSIGNAL), func(data []byte) (int, syscall.Errno) {
 		count, errno := s.endpoint.send(t, data, with)
 		if count > 0 {
+			// The files travel with the first bytes only.
 			with.files = nil
 		}
 		return count, errno
@@ -277,6 +288,7 @@ type message struct {
 	flags                                      int32
 }
 
+// sendmsg serves sendmsg(fd, *message, flags).
 func sendmsg(t *thread, a args) int64 {
 	s, m := t.socket(a.int(0)), get[message](t.process, a[1])
 	with := envelope{address: t.address(m.name, uint64(m.nameSize))}
@@ -297,6 +309,7 @@ func sendmsg(t *thread, a args) int64 {
 	return t.sendTo(s, t.gather(getAll[vector](t.process, m.vectors, m.vectorCount)), a[2], with)
 }
 
+// recvmsg serves recvmsg(fd, *message, flags).
 func recvmsg(t *thread, a args) int64 {
 	const nameSizeAt, controlSizeAt, flagsAt = 8, 40, 48
 	s, m := t.socket(a.int(0)), get[message](t.process, a[1])
@@ -309,6 +322,8 @@ func recvmsg(t *thread, a args) int64 {
 	flags := when(got.length > got.count, syscall.MSG_TRUNC) | a.int(2)&syscall.MSG_CMSG_CLOEXEC
 	control := s.destinationOf(got)
 	if got.files != nil {
+		// Only the files whose descriptors, of 4 bytes each, fit into the control buffer are
+		// passed.
 		var numbers []int
 		for _, f := range got.files[:min(len(got.files), max(int(m.controlSize)-syscall.SizeofCmsghdr, 0)/4)] {
 			numbers = append(numbers, int(t.install(f, 0, a[2]&syscall.MSG_CMSG_CLOEXEC != 0)))
@@ -327,6 +342,7 @@ func recvmsg(t *thread, a args) int64 {
 }
 
 // eachMessage serves sendmmsg or recvmmsg by the handler for one message.
+// The arguments are (fd, *messages, count, flags), and for recvmmsg also *timeout.
 func eachMessage(serve handler, isRead bool) handler {
 	const size, lengthAt = 64, 56 // of struct mmsghdr
 	return func(t *thread, a args) (count int64) {
@@ -356,6 +372,7 @@ func (t *thread) sizeOf(m message) int64 {
 func init() {
 	on("socket", openSocket)
 	on("connect", connect)
+	// bind(fd, *address, size). The server counts as started once it listens; see onListen.
 	on("bind", func(t *thread, a args) int64 {
 		s, local := t.socket(a.int(0)), t.address(a[1], a[2])
 		errno := s.endpoint.bind(t, local)
@@ -375,12 +392,14 @@ func init() {
 	})
 	on("accept4", accept4)
 	alias("accept", "accept4", func(a args) args { return args{a[0], a[1], a[2]} })
+	// recvfrom(fd, *buffer, size, flags, *address, *addressSize)
 	on("recvfrom", func(t *thread, a args) int64 {
 		got, result := t.receiveFrom(t.socket(a.int(0)), []vector{{a[1], a[2]}}, a[3])
 		releaseAll(got.files)
 		t.putAddress(when(result >= 0, a[4]), a[5], got.address)
 		return result
 	})
+	// sendto(fd, *buffer, size, flags, *address, addressSize)
 	on("sendto", func(t *thread, a args) int64 {
 		return t.sendTo(t.socket(a.int(0)), t.gather([]vector{{a[1], a[2]}}), a[3], envelope{address: t.address(a[4], a[5])})
 	})
@@ -388,11 +407,13 @@ func init() {
 	on("sendmsg", sendmsg)
 	on("recvmmsg", eachMessage(recvmsg, true))
 	on("sendmmsg", eachMessage(sendmsg, false))
+	// shutdown(fd, how)
 	on("shutdown", func(t *thread, a args) int64 {
 		s := t.socket(a.int(0))
 		require(uint32(a[1]) <= syscall.SHUT_RDWR, syscall.EINVAL)
 		return failure(s.endpoint.shutdown(a.int(1)))
 	})
+	// getsockname(fd, *address, *size), and the same for getpeername
 	on("getsockname", func(t *thread, a args) int64 {
 		local, _ := t.socket(a.int(0)).endpoint.addresses()
 		t.putAddress(a[1], a[2], local)

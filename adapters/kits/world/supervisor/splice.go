@@ -23,6 +23,7 @@ var sparePipe = sync.OnceValue(func() [2]int32 { return newPipe(0) })
 type side struct {
 	*file
 	offsetAt uint64
+	// isPrompt is set if the call must not wait for this side.
 	isPrompt bool
 }
 
@@ -157,6 +158,7 @@ func (t *thread) move(source, target side, size uint64, isCopy bool) int64 {
 }
 
 // splice serves splice(2), or tee(2) if it only copies.
+// The arguments are (sourceFd, *sourceOffset, targetFd, *targetOffset, size, flags).
 func (t *thread) splice(a args, isCopy bool) int64 {
 	source, target := side{file: t.usableFile(a.int(0)), offsetAt: a[1]}, side{file: t.usableFile(a.int(2)), offsetAt: a[3]}
 	require(!(source.isPipe() && a[1] != 0 || target.isPipe() && a[3] != 0), syscall.ESPIPE)
@@ -170,6 +172,8 @@ func (t *thread) splice(a args, isCopy bool) int64 {
 	return t.move(source, target, a[4], isCopy)
 }
 
+// copyFileRange serves copy_file_range(sourceFd, *sourceOffset, targetFd, *targetOffset, size,
+// flags).
 func copyFileRange(t *thread, a args) int64 {
 	source, target := side{file: t.usableFile(a.int(0)), offsetAt: a[1]}, side{file: t.usableFile(a.int(2)), offsetAt: a[3]}
 	for _, each := range []side{source, target} {
@@ -178,6 +182,7 @@ func copyFileRange(t *thread, a args) int64 {
 	}
 	require(source.isRegular() && target.isRegular(), syscall.EINVAL)
 	require(source.allows(false) && target.allows(true) && target.flags&syscall.O_APPEND == 0, syscall.EBADF)
+	// Within one file, the two ranges must not overlap.
 	if k := source.kernel(); k.fileID == target.kernel().fileID {
 		from, to := t.startOf(source), t.startOf(target)
 		count := min(int64(min(a[4], longestMove)), k.rawStatus().Size-from)
@@ -188,8 +193,10 @@ func copyFileRange(t *thread, a args) int64 {
 
 func init() {
 	on("splice", func(t *thread, a args) int64 { return t.splice(a, false) })
+	// tee(sourceFd, targetFd, size, flags)
 	on("tee", func(t *thread, a args) int64 { return t.splice(args{a[0], 0, a[1], 0, a[2], a[3]}, true) })
 	on("copy_file_range", copyFileRange)
+	// sendfile(targetFd, sourceFd, *sourceOffset, size)
 	on("sendfile", func(t *thread, a args) int64 {
 		source := side{file: t.usableFile(a.int(1)), offsetAt: a[2]}
 		require(source.allows(false), syscall.EBADF)
@@ -203,6 +210,7 @@ func init() {
 		}
 		return t.move(source, target, a[3], false)
 	})
+	// vmsplice(pipeFd, *vectors, count, flags) writes or reads, as that end of the pipe allows.
 	on("vmsplice", func(t *thread, a args) int64 {
 		end, vectors := side{file: t.usableFile(a.int(0)), isPrompt: a[3]&spliceNonblocking != 0}, getAll[vector](t.process, a[1], a[2])
 		if require(end.isPipe(), syscall.EBADF); end.allows(true) {

@@ -61,7 +61,9 @@ type extendedStatus struct {
 	_                                        [12]uint64
 }
 
+// statx serves statx(dirFd, *path, flags, wantedFields, *status).
 func statx(t *thread, a args) int64 {
+	// These are STATX_BASIC_STATS and STATX_DIOALIGN.
 	const basics, alignments = 0x7ff, 0x2000
 	s := t.statusAt(a[0], a[1], a[2])
 	split := func(device uint64) (major, minor uint32) {
@@ -116,6 +118,7 @@ func (t *thread) secondTime(address uint64, unit time.Duration) syscall.Timespec
 	return syscall.Timespec{Sec: given.Sec, Nsec: given.Nsec * int64(unit)}
 }
 
+// fallocate serves fallocate(fd, mode, offset, length).
 func fallocate(t *thread, a args) int64 {
 	f, mode := t.usableFile(a.int(0)), a.int(1)
 	require(mode&punchHole == 0 || mode == punchHole|keepSize || int64(a[3]) <= 0, syscall.EOPNOTSUPP)
@@ -129,16 +132,19 @@ func fallocate(t *thread, a args) int64 {
 }
 
 func init() {
+	// newfstatat(dirFd, *path, *status, flags)
 	on("newfstatat", func(t *thread, a args) int64 {
 		put(t.process, a[2], t.statusAt(a[0], a[1], a[3]))
 		return 0
 	})
+	// fstat(fd, *status)
 	on("fstat", func(t *thread, a args) int64 {
 		require(a.int(0) >= 0, syscall.EBADF)
 		put(t.process, a[1], t.statusAt(a[0], 0, emptyPath))
 		return 0
 	})
 	on("statx", statx)
+	// faccessat2(dirFd, *path, mode, flags), and the same for fchmodat2
 	on("faccessat2", func(t *thread, a args) int64 {
 		name := t.pathOf(a[0], a[1], a[3])
 		if a[3]&noFollow != 0 && t.statusOf(name, a[3]).Mode&syscall.S_IFMT == syscall.S_IFLNK {
@@ -151,6 +157,8 @@ func init() {
 		require(a[3]&noFollow == 0 || t.statusOf(name, a[3]).Mode&syscall.S_IFMT != syscall.S_IFLNK, syscall.EOPNOTSUPP)
 		return t.onPath(syscall.SYS_FCHMODAT, name, uintptr(a[2]))
 	})
+	// utimensat(dirFd, *path, *times, flags), futimesat(dirFd, *path, *times) and utime(*path,
+	// *times). The times are those of the last access and of the last change.
 	on("utimensat", func(t *thread, a args) int64 { return t.setTime(a[0], a[1], t.secondTime(a[2], time.Nanosecond), a[3]) })
 	on("futimesat", func(t *thread, a args) int64 { return t.setTime(a[0], a[1], t.secondTime(a[2], time.Microsecond), 0) })
 	on("utime", func(t *thread, a args) int64 {
@@ -161,6 +169,7 @@ func init() {
 	})
 	on("fallocate", fallocate)
 	truncate := forwardBy("ftruncate", "fd n")
+	// ftruncate(fd, length)
 	on("ftruncate", func(t *thread, a args) int64 {
 		if k, isReal := t.file(a.int(0)).stream.(*kernelFile); isReal && reserved[k.fileID] > int64(a[1]) {
 			reserved[k.fileID] = int64(a[1])
@@ -181,6 +190,7 @@ func init() {
 		})
 	}
 
+	// The older calls lack the directory or the flags of the general ones.
 	const here = workingDir
 	alias("stat", "newfstatat", func(a args) args { return args{here, a[0], a[1]} })
 	alias("lstat", "newfstatat", func(a args) args { return args{here, a[0], a[1], noFollow} })

@@ -52,6 +52,7 @@ func init() {
 	link.Handle(link.Server, func(data []byte) {
 		var request protocol.Request
 		switch check(json.Unmarshal(data, &request)); request.Kind {
+		// This fault slows down a state machine through a hook, which an unchanged program lacks.
 		case protocol.SlowApply:
 		case protocol.StepClock:
 			scheduler.StepWallClock(request.Timeout)
@@ -72,6 +73,7 @@ func Main() {
 	readWallClock()
 	disk.IsStarting = true
 	startClient(os.Args[1], os.Args[2:])
+	// The client tells the server's command line once it has prepared the server's files.
 	given := <-launches
 	syscall.Sync() // what the client has prepared is the operator's work, which no fault takes
 	onListen = func() {

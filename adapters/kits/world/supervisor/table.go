@@ -51,6 +51,9 @@ var timerClocks = []uint32{realTime, monotonic, bootTime, atomicTime}
 
 // table has the calls that have a handler, and the limits of their arguments. An older form of a call, such as open
 // for openat, has those of the general one; see alias.
+// A key lists calls, and nil allows any arguments. flags(2, x) allows only the bits x in argument
+// 2, counted from 0, and oneOf only some values. Anything else fails with EINVAL, or the error
+// after "or".
 var table = map[string][]limit{
 	// Descriptors, reads and writes.
 	"close dup dup2 read write pread64 pwrite64 sendfile lseek fadvise64 readahead": nil,

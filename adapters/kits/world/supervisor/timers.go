@@ -13,7 +13,8 @@ import (
 
 // A timer calls a function with the number of its expirations.
 type timer struct {
-	clock        int
+	clock int
+	// next is the virtual time of its next expiration, or never. period is 0 if it fires only once.
 	next, period time.Duration
 	pending      *time.Timer
 }
@@ -57,6 +58,7 @@ func (t *timer) report(p *process, address uint64, unit time.Duration) {
 
 // change takes such a struct, and stores the old one.
 func (t *timer) change(p *process, flags, address, oldAt uint64, unit time.Duration) {
+	// The struct has the period, and after 16 bytes the first expiration, which is 0 for "off".
 	period, value := p.durationAt(address, unit), p.durationAt(address+16, unit)
 	t.report(p, oldAt, unit)
 	t.period = period
@@ -99,6 +101,7 @@ func (p *process) intervalTimer(which int) *timer {
 	return p.alarmTimer()
 }
 
+// setitimer serves setitimer(which, *newValue, *oldValue). A null value turns the timer off.
 func setitimer(t *thread, a args) int64 {
 	own := t.intervalTimer(a.int(0))
 	if a[1] == 0 {
@@ -113,6 +116,7 @@ func setitimer(t *thread, a args) int64 {
 	return 0
 }
 
+// alarm serves alarm(seconds), which returns the seconds that the previous alarm had left.
 func alarm(t *thread, a args) int64 {
 	own := t.alarmTimer()
 	rest := own.rest(time.Microsecond)
@@ -139,6 +143,7 @@ type signalEvent struct {
 	signal, way, thread int32
 }
 
+// timerCreate serves timer_create(clock, *event, *id). Without an event, it sends SIGALRM.
 func timerCreate(t *thread, a args) int64 {
 	const toProcess, toNobody, toThread = 0, 1, 4
 	id := len(t.signalTimers)
@@ -208,15 +213,18 @@ func (p *process) deleteTimers() {
 }
 
 func init() {
+	// timerfd_create(clock, flags)
 	on("timerfd_create", func(t *thread, a args) int64 {
 		counter := newCounter(0, a[1])
 		counter.own.stream = &timerFile{counter, newTimer(a.int(0), func(count int64) { counter.write(bytesOf(count)) })}
 		return t.install(counter.own, 0, a[1]&syscall.O_CLOEXEC != 0)
 	})
+	// timerfd_gettime(fd, *value)
 	on("timerfd_gettime", func(t *thread, a args) int64 {
 		streamOf[*timerFile](t.process, a.int(0), syscall.EINVAL).timer.report(t.process, a[1], time.Nanosecond)
 		return 0
 	})
+	// timerfd_settime(fd, flags, *newValue, *oldValue). The read drops the expirations so far.
 	on("timerfd_settime", func(t *thread, a args) int64 {
 		own := streamOf[*timerFile](t.process, a.int(0), syscall.EINVAL)
 		own.timer.change(t.process, a[1], a[2], a[3], time.Nanosecond)
@@ -225,17 +233,20 @@ func init() {
 	})
 	on("alarm", alarm)
 	on("setitimer", setitimer)
+	// getitimer(which, *value)
 	on("getitimer", func(t *thread, a args) int64 {
 		t.intervalTimer(a.int(0)).report(t.process, a[1], time.Microsecond)
 		return 0
 	})
 	on("timer_create", timerCreate)
+	// timer_settime(id, flags, *newValue, *oldValue)
 	on("timer_settime", func(t *thread, a args) int64 {
 		own := t.signalTimer(a.int(0))
 		own.change(t.process, a[1], a[2], a[3], time.Nanosecond)
 		own.period = when(own.next != never, own.period)
 		return 0
 	})
+	// timer_gettime(id, *value)
 	on("timer_gettime", func(t *thread, a args) int64 {
 		t.signalTimer(a.int(0)).report(t.process, a[1], time.Nanosecond)
 		return 0

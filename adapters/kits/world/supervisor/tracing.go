@@ -21,9 +21,10 @@ import (
 
 const (
 	getSignalMask, setSignalMask = 0x420a, 0x420b
+	traceSeccomp, killAtExit     = 0x80, 0x100000
 	// The options report a stop by the filter, and each new thread, process and program. All end with the supervisor.
 	traceOptions = syscall.PTRACE_O_TRACESYSGOOD | syscall.PTRACE_O_TRACEFORK | syscall.PTRACE_O_TRACEVFORK |
-		syscall.PTRACE_O_TRACECLONE | syscall.PTRACE_O_TRACEEXEC | 0x80 | 0x100000
+		syscall.PTRACE_O_TRACECLONE | syscall.PTRACE_O_TRACEEXEC | traceSeccomp | killAtExit
 	// stopAtExit is the signal of a stop at the end of a system call.
 	stopAtExit = syscall.SIGTRAP | 0x80
 	// spinLimit is the processor time for which a thread may compute without a system call.
@@ -52,6 +53,8 @@ func (a args) int(position int) int { return int(int32(a[position])) }
 
 func (r *registers) args() args { return args{r.rdi, r.rsi, r.rdx, r.r10, r.r8, r.r9} }
 
+// load sets rax and the arguments, and makes the kernel skip the call at which the thread is
+// stopped.
 func (r *registers) load(number uint64, given ...uint64) {
 	const skipped = ^uint64(0)
 	var a args
@@ -107,6 +110,7 @@ func prepareTracing() {
 	var action signalAction
 	// Each stop would run Go's handler of this signal.
 	raw(syscall.SYS_RT_SIGACTION, uintptr(syscall.SIGCHLD), uintptr(unsafe.Pointer(&action)), 0, 8)
+	// Without SA_RESTART, an alarm each second interrupts awaitStop, which then checks its limits.
 	raw(syscall.SYS_RT_SIGACTION, uintptr(syscall.SIGALRM), 0, uintptr(unsafe.Pointer(&action)), 8)
 	action.flags &^= restartsCalls
 	raw(syscall.SYS_RT_SIGACTION, uintptr(syscall.SIGALRM), uintptr(unsafe.Pointer(&action)), 0, 8)
@@ -139,6 +143,7 @@ func (t *thread) resume(request int) (isEvent bool) {
 			return true
 		case signal == stopAtExit, signal == syscall.SIGTRAP && request == syscall.PTRACE_SINGLESTEP:
 			return false
+		// The instruction rdtsc faults on purpose. The program gets its result, and not the signal.
 		case signal == syscall.SIGSEGV && t.readCounter():
 			signal = 0
 		default:
@@ -237,6 +242,7 @@ func (t *thread) jump(name string, given ...uint64) {
 func (t *thread) newChild() int { return int(must(syscall.PtraceGetEventMsg(t.tid))) }
 
 // inject lets a thread that is stopped at a call make another call, and returns its result.
+// Signals are blocked meanwhile, so that no handler runs.
 func (t *thread) inject(name string, given ...uint64) int64 {
 	saved, mask, all := t.regs, uint64(0), ^uint64(0)
 	t.ptrace(getSignalMask, 8, unsafe.Pointer(&mask))
@@ -274,6 +280,8 @@ func succeeded(result int64) int64 {
 	return result
 }
 
+// peek fills data from the memory of the process, and poke writes data there. Both fail with
+// EFAULT.
 func (p *process) peek(address uint64, data []byte) []byte {
 	require(p.transfer(readsMemory, address, data) == len(data), syscall.EFAULT)
 	return data

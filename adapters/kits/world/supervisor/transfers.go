@@ -36,6 +36,7 @@ func (t *thread) room(vectors []vector) []byte {
 	return t.buffer[:size]
 }
 
+// gather returns the bytes of some vectors in one buffer, and scatter is its reverse.
 func (t *thread) gather(vectors []vector) []byte {
 	data := t.room(vectors)
 	for rest := data; len(rest) > 0; vectors = vectors[1:] {
@@ -65,6 +66,7 @@ func (t *thread) persist(f *file, events uint32, isPrompt bool, attempt func() s
 func (t *thread) persistUntil(f *file, timeout time.Duration, isPrompt bool, isReady func() bool, attempt func() syscall.Errno) int64 {
 	f.users++ // another thread may close it meanwhile
 	defer f.release()
+	// The deadline is 0 if the call must not block: because of isPrompt, or O_NONBLOCK.
 	deadline := when(!isPrompt && f.flags&syscall.O_NONBLOCK == 0, deadlineAfter(cmp.Or(timeout, endless)))
 	for {
 		if errno := attempt(); errno != syscall.EAGAIN {
@@ -74,6 +76,7 @@ func (t *thread) persistUntil(f *file, timeout time.Duration, isPrompt bool, isR
 		case syscall.ETIMEDOUT:
 			return failure(syscall.EAGAIN)
 		case syscall.EINTR:
+			// Linux never restarts a call on a socket with a timeout.
 			if timeout != 0 {
 				return failure(syscall.EINTR)
 			}
@@ -150,6 +153,7 @@ func (t *thread) transferAt(isWrite bool, f *file, vectors []vector, offset int6
 	return t.receive(f, vectors, promptly != 0, f.read)
 }
 
+// transferFile is transferAt for a real file, where f is the open file and k its descriptor here.
 func (t *thread) transferFile(isWrite bool, f *file, k *kernelFile, vectors []vector, offset int64, flags uint64) int64 {
 	if f.flags&syscall.O_DIRECT != 0 && k.kind == syscall.S_IFREG && f.allows(isWrite) {
 		require(k.isAligned(isWrite, f.flags&syscall.O_APPEND != 0 || flags&appends != 0, vectors, offset), syscall.EINVAL)
@@ -159,6 +163,7 @@ func (t *thread) transferFile(isWrite bool, f *file, k *kernelFile, vectors []ve
 		plain, positioned = syscall.SYS_WRITE, syscall.SYS_PWRITE64
 		require(flags&mustNotWait == 0 || f.flags&syscall.O_DIRECT != 0, syscall.EOPNOTSUPP) // as on ext4
 	}
+	// Only this write appends, so it goes through a second descriptor with O_APPEND.
 	if isWrite && flags&appends != 0 && f.allows(true) {
 		target = newKernelFile(k.reopen(f.flags|syscall.O_APPEND), "")
 		defer target.close()
@@ -178,6 +183,7 @@ func (t *thread) transferFile(isWrite bool, f *file, k *kernelFile, vectors []ve
 	if count <= 0 || flags&(appends|dataSync|fullSync) == 0 {
 		return count
 	}
+	// Find where the bytes have gone, to move the position there and to sync just that range.
 	end := offset + count
 	if offset == atPosition {
 		end = raw(syscall.SYS_LSEEK, k.number, uintptr(target.position()), io.SeekStart)
@@ -213,13 +219,16 @@ func (k *kernelFile) isAligned(isWrite, isAppended bool, vectors []vector, offse
 
 func init() {
 	for name, isWrite := range map[string]bool{"read": false, "write": true} {
+		// read and write(fd, *buffer, size)
 		on(name, func(t *thread, a args) int64 {
 			return t.transferAt(isWrite, t.file(a.int(0)), []vector{{a[1], a[2]}}, atPosition, 0)
 		})
+		// pread64 and pwrite64(fd, *buffer, size, offset)
 		on("p"+name+"64", func(t *thread, a args) int64 {
 			require(int64(a[3]) >= 0, syscall.EINVAL)
 			return t.transferAt(isWrite, t.file(a.int(0)), []vector{{a[1], a[2]}}, int64(a[3]), 0)
 		})
+		// preadv2 and pwritev2(fd, *vectors, count, offset, unused, flags)
 		on("p"+name+"v2", func(t *thread, a args) int64 {
 			const mostVectors = 1024
 			f := t.file(a.int(0))

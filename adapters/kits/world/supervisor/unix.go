@@ -80,6 +80,7 @@ func (u *unix) find(t *thread, address syscall.Sockaddr) *unix {
 func (u *unix) bind(t *thread, local syscall.Sockaddr) syscall.Errno {
 	name := nameIn(local)
 	require(u.name == "", syscall.EINVAL)
+	// Without a name, Linux chooses an abstract one of five hex digits.
 	if name == "" {
 		name = fmt.Sprintf("\x00%05x", len(unixSockets))
 	}
@@ -112,6 +113,7 @@ func (u *unix) connect(t *thread, remote syscall.Sockaddr) syscall.Errno {
 	require(listener.listens && !listener.isReadShut, syscall.ECONNREFUSED)
 	require(u.peer == nil, syscall.EISCONN)
 	require(!u.listens, syscall.EINVAL)
+	// The listener's end of the connection exists at once, and waits in the backlog for an accept.
 	other := newUnix(newSocket(syscall.AF_UNIX, u.socket.kind))
 	other.name, other.peer, other.peerID = listener.name, u, t.process.id
 	u.peer, u.peerID = other, listener.peerID
@@ -141,6 +143,7 @@ func (u *unix) receive(data []byte, isPeek bool) (got delivery, errno syscall.Er
 		return got, syscall.ENOTCONN
 	case u.err != 0 && (!isStream || len(u.packets) == 0):
 		return got, u.takeError()
+	// No bytes without an error are the end of the stream.
 	case len(u.packets) == 0:
 		return got, syscall.Errno(when(!u.isReadShut || u.isDatagram(), int(syscall.EAGAIN)))
 	}
@@ -238,6 +241,7 @@ func (u *unix) takeError() (errno syscall.Errno) {
 
 func (u *unix) events() uint32 {
 	isNew := u.peer == nil && !u.listens && !u.isDatagram()
+	// As on Linux, it is writable while at most a quarter of its buffer is in use.
 	isWritable := !u.listens && (u.peer == nil || 4*u.peer.unread <= u.socket.value(sendBuffer))
 	return when(len(u.packets)+len(u.backlog) > 0 || u.isReadShut, pollIn) | when(isWritable, pollOut) |
 		when[uint32](u.isReadShut, syscall.EPOLLRDHUP) | when[uint32](u.err != 0, syscall.EPOLLERR) |
@@ -254,6 +258,7 @@ func (u *unix) discard() {
 }
 
 func (u *unix) close() {
+	// A close with unread bytes resets the connection.
 	if u.peer != nil && !u.isDatagram() && len(u.packets) > 0 {
 		u.peer.err = syscall.ECONNRESET
 	}
@@ -267,6 +272,7 @@ func (u *unix) close() {
 }
 
 func init() {
+	// socketpair(family, kind|flags, protocol, *fds)
 	on("socketpair", func(t *thread, a args) int64 {
 		first, second := newUnix(newSocket(syscall.AF_UNIX, a.int(1)&socketKind)), newUnix(newSocket(syscall.AF_UNIX, a.int(1)&socketKind))
 		first.peer, first.peerID, second.peer, second.peerID = second, t.process.id, first, t.process.id

@@ -44,6 +44,7 @@ var (
 
 func readWallClock() { wallClock = time.Duration(time.Now().UnixNano()) - scheduler.Now() }
 
+// reading returns the virtual time by a clock, such as realTime or monotonic.
 func reading(clock int) time.Duration {
 	if timesOfDay>>(clock&31)&1 != 0 {
 		return wallClock + scheduler.Now()
@@ -63,6 +64,8 @@ func (p *process) publishTime() {
 func (t *thread) readClock(clock int) int64 {
 	t.dawdle(1)
 	switch {
+	// A negative clock has the id of a process or a thread: inverted, above three bits, of which
+	// the bit 4 marks a thread.
 	case clock == processTime, clock < 0 && clock&4 == 0: // see clock_getcpuclockid(3)
 		return int64(t.process.spent)
 	case clock == threadTime, clock < 0:
@@ -73,6 +76,7 @@ func (t *thread) readClock(clock int) int64 {
 	case clock > 31 || (timesOfDay|steadyClocks)>>clock&1 == 0:
 		decline(fmt.Sprint(clock), syscall.EINVAL)
 	}
+	// Each reading adds a nanosecond, so that no two are equal.
 	readings := get[int64](t.process, clockReadings) + 1
 	put(t.process, clockReadings, readings)
 	return int64(reading(clock)) + readings
@@ -171,6 +175,8 @@ func changed() {
 	}
 }
 
+// sleep waits for a deadline. After a signal, it stores the time left at remainder, unless that is
+// null.
 func (t *thread) sleep(deadline time.Duration, remainder uint64) int64 {
 	if t.block(deadline, func() bool { return false }) == syscall.ETIMEDOUT {
 		return 0
@@ -180,10 +186,12 @@ func (t *thread) sleep(deadline time.Duration, remainder uint64) int64 {
 }
 
 func init() {
+	// clock_gettime(clock, *time)
 	on("clock_gettime", func(t *thread, a args) int64 {
 		put(t.process, a[1], syscall.NsecToTimespec(t.readClock(a.int(0))))
 		return 0
 	})
+	// gettimeofday(*time, *zone)
 	on("gettimeofday", func(t *thread, a args) int64 {
 		now := t.readClock(realTime)
 		put(t.process, a[0], now/1e9, now%1e9/1e3)
@@ -195,6 +203,7 @@ func init() {
 		put(t.process, a[0], seconds)
 		return seconds
 	})
+	// nanosleep(*duration, *remainder) and clock_nanosleep(clock, flags, *time, *remainder)
 	on("nanosleep", func(t *thread, a args) int64 { return t.sleep(t.deadlineAt(a[0], relative), a[1]) })
 	on("clock_nanosleep", func(t *thread, a args) int64 {
 		if a[1]&isAbsolute != 0 {

@@ -24,6 +24,7 @@ const (
 var sysGetrandom = map[string]uintptr{"amd64": 318, "arm64": 278}[runtime.GOARCH]
 
 func init() {
+	// The last argument of each Intercept is the position of the call's pointer.
 	Intercept(syscall.SYS_CLOCK_GETTIME, func(c Call) (uintptr, syscall.Errno) {
 		clock, result := c.Int(0), (*syscall.Timespec)(c.Pointers[1])
 		*result = syscall.NsecToTimespec(int64(readClock(clock)))

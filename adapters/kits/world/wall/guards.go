@@ -21,6 +21,8 @@ func init() {
 	for _, trap := range []uintptr{sysPidfdOpen, sysIoUringSetup, syscall.SYS_IO_SETUP} {
 		Intercept(trap, func(Call) (uintptr, syscall.Errno) { return 0, syscall.ENOSYS })
 	}
+	// These calls may be made on a simulated socket. The numbers are the positions of their
+	// pointers.
 	for trap, pointers := range map[uintptr][]int{
 		syscall.SYS_READ: {1}, syscall.SYS_READV: {1}, syscall.SYS_SHUTDOWN: {}, syscall.SYS_DUP: {},
 		syscall.SYS_WRITEV:     {1},

@@ -28,6 +28,8 @@ func newActivityLine() activityLine {
 	return activityLine{file: file, byRoute: map[route]int{}}
 }
 
+// add counts work on a route, which is a pair of servers. Steps are the scheduler's measure of
+// computation, and a packet counts as a fixed number of them.
 func (l *activityLine) add(busy route, steps int) {
 	if steps > 0 {
 		l.steps += steps

@@ -39,10 +39,13 @@ func (w *world) refuse(format string, values ...any) {
 
 // refuseWith ends a run because of a mistake in its setup.
 func (w *world) refuseWith(r refusal) {
+	// This process only checks the adapter's Config, so its error goes straight to the user.
 	if isHello() {
 		fmt.Fprintln(os.Stderr, r.Problem+r.Details)
 		w.exit(1)
 	}
+	// A scripted run has chosen an even size by itself, and no fault has come yet. That the cluster
+	// does not start is then no mistake of the user's.
 	if w.scene != nil && w.scene.servers == len(w.Members) && len(w.Members)%2 == 0 && !w.hasInjected {
 		w.warn("size", "a cluster of even size is not tested: %s", r.Problem+r.Details) // a Raft may insist on an odd size
 		w.finish()

@@ -4,7 +4,8 @@
 //
 // moments.go recognises a candidacy, an election or a commit in the running cluster, and calls the
 // after... methods here. They belong to the planner (planner.go), which adds each fault or client's
-// call to the run's schedule.
+// call to the run's schedule. A scene is a scripted run. w.unit is the election timeout, in which
+// timeoutsBetween draws durations. The probabilities only tune the search: no verdict rests on them.
 
 package main
 
@@ -21,6 +22,7 @@ const auditedWrites = 4
 
 // aims has the probabilities of aimed faults in a phase, and the plans that are under way.
 type aims struct {
+	// handover is for making a returned server the leader, and loss for resets of connections.
 	atCandidacy, atElection, atCommit, atReturn, atFile, handover, loss float64
 	// isNewLeader is set from an election to the first commit after it.
 	isNewLeader bool
@@ -49,6 +51,8 @@ func newAims() aims {
 	return aims{hasOwnEntry: map[*server]bool{}, fileChanges: map[*server]int{}, wasTorn: map[*server]bool{}, windows: unseen}
 }
 
+// drawAims draws the probabilities of a phase. Pick takes one of its values, so most aims are often
+// off.
 func (p *planner) drawAims() {
 	p.atCandidacy, p.atElection, p.atCommit = p.Pick(0, 0, 0.5), p.Pick(0, 0, 0.5, 0.9), p.Pick(0, 0, 0.05, 0.2)
 	p.atReturn, p.atFile, p.handover = p.Pick(0, 0, 0.5), p.Pick(0, 0.3), p.Pick(0, 0.3, 0.8)
@@ -92,6 +96,8 @@ func (p *planner) afterCandidacy(s *server) {
 	rivals, voters := p.drawFrom(others, len(others)/2)
 	lasts, delay := p.timeoutsBetween(1.5, 2.5), p.electionTime()
 	p.inject(atOnce, item{Kind: cut, Servers: append(ids(s), ids(rivals...)...), IsMutual: true, Lasts: lasts})
+	// Once the candidate has won, a voter restarts, and the winner is cut off with an entry of its
+	// own.
 	if p.Chance(0.7) && p.crash(voters[0], delay, noDowntime) {
 		p.inject(delay, item{Kind: partition, Servers: ids(s), Lasts: lasts - delay})
 		p.write(s, delay)
@@ -110,6 +116,7 @@ func (p *planner) afterElection(s *server) {
 		p.onElection(s)
 		return
 	}
+	// A read at once shows whether the new leader answers before it knows what is committed.
 	if len(p.acknowledged) > 0 && !p.isStormy && p.Chance(0.5) {
 		p.read(s, atOnce)
 	}
@@ -128,6 +135,7 @@ func (p *planner) afterElection(s *server) {
 		p.isolate(s, delay, p.timeoutsBetween(0.8, 2))
 		p.write(s, delay)
 		p.hasOwnEntry[s] = true
+	// Either it only gets a write, or it also fails while that write is on its way.
 	case choice == 3:
 		p.write(s, atOnce)
 	default:
@@ -145,6 +153,7 @@ func (p *planner) afterCommit(s *server) {
 	}
 	p.setLeader(s)
 	p.commits++
+	// With Write, afterAcknowledgement gives the cue instead.
 	if !p.w.has[protocol.Write] {
 		p.cue()
 	}
@@ -160,6 +169,7 @@ func (p *planner) afterCommit(s *server) {
 		if p.crashes >= mostCrashes {
 			break
 		}
+		// The crash of all servers counts as only two against the limit of the phase.
 		p.crashes -= len(p.w.servers) - 2
 		p.crash(s, atOnce, p.timeoutsBetween(0, p.Pick(0.5, 4, 4)))
 		for _, other := range p.w.those(func(other *server) bool { return other != s }) {
@@ -196,6 +206,8 @@ func (p *planner) afterAcknowledgement(s *server, op *operation) {
 	}
 	p.acknowledged = append(p.acknowledged, op.Key)
 	for _, other := range p.w.those(func(other *server) bool { return other != s && other.isReady() }) {
+		// A server that is cut off from the writer, but may still think that it leads, may answer
+		// stale.
 		mayLead := other.life.seemsLeader || other == p.deposed && other.life.role == ""
 		if mayLead && p.w.isBlocked(s.id, other.id) && p.Chance(0.8) || p.Chance(0.03) {
 			p.call(other, atOnce, item{Kind: protocol.Read, Key: op.Key})
@@ -220,6 +232,7 @@ func (p *planner) afterStart(s *server) {
 	delete(p.wasTorn, s)
 	delay := p.timeoutsBetween(0.7, 2)
 	p.w.after(delay/2, func() { p.Propose(1) })
+	// This crash does not count against the limit of the phase.
 	p.crashes--
 	if p.crash(s, delay, noDowntime); p.Chance(0.5) {
 		p.isolate(s, delay, p.timeoutsBetween(1, 2))
@@ -232,6 +245,7 @@ func (p *planner) afterReturn(returned []int) {
 		return
 	}
 	s := p.w.server(returned[p.Intn(len(returned))])
+	// At most one of: a disk fault, an election, a crash amid writes, and a reset or a plain crash.
 	if p.atDisk > 0 && p.Chance(p.atDisk/2) {
 		p.failCatchingUp(s)
 	} else if p.Chance(p.handover) {
@@ -257,6 +271,7 @@ func (p *planner) afterRestore(s *server) {
 		p.failSoon(s, 6)
 	case p.Chance(0.5):
 		p.crashAmidWrites(s, 10)
+	// The leader crashes, or else is cut off. p.crash is false in a run without crashes.
 	case p.Chance(0.6) && (p.Chance(0.5) || !p.crash(p.leader, atOnce, p.timeoutsBetween(0, 3))):
 		p.isolate(p.leader, atOnce, p.timeoutsBetween(1.5, 3))
 	}
@@ -270,10 +285,14 @@ func (p *planner) crashAmidWrites(s *server, mostChanges float64) {
 	}
 }
 
+// afterFileChange takes a step on a watched file, and may crash the server in the moment after it,
+// which is called a window (windows.go).
 func (p *planner) afterFileChange(s *server, change disk.Change) {
 	if p != nil && p.onWatched != nil {
 		p.onWatched(s, change)
 	}
+	// The kinds from Passed on report locks and pauses, not files. A scene may also claim the
+	// change.
 	if p == nil || change.Kind >= disk.Passed || p.onFileChange != nil && p.onFileChange(s, change) {
 		return
 	}
@@ -286,6 +305,8 @@ func (p *planner) afterFileChange(s *server, change disk.Change) {
 		if p.weight(passed) == 0 && p.Chance(0.5) {
 			return
 		}
+		// Crash when the countdown ends, or sooner at a write that can tear, if its window has had
+		// no crash.
 		if p.fileChanges[s]--; p.fileChanges[s] == 0 || change.IsTearable && p.hasPowerLosses && p.struck[passed] == 0 {
 			delete(p.fileChanges, s)
 			p.struck[passed]++

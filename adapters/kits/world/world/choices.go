@@ -1,6 +1,7 @@
 // This file chooses what Linux leaves open; see docs/reference/linux-choices.md. A choice holds for the
 // whole run, since it is no fault. But it is an item, so that shortening shows whether a finding needs it,
-// and a schedule without the item keeps its meaning.
+// and a schedule without the item keeps its meaning. The schedule is the list of a run's faults and
+// calls, its items. A failing run is shortened by replaying it with fewer of them.
 
 package main
 
@@ -63,6 +64,7 @@ func (w *world) drawChoices() (drawn []item) {
 	switch {
 	case w.scene != nil && w.scene.hasAllChoices:
 		return []item{{Kind: directoryOrder, IsReversed: true}, {Kind: socketBuffers, Size: usualBuffer}, {Kind: shortReads}}
+	// Scripted runs have no choices, except for the one above. CALM marks a run without faults.
 	case w.scene != nil || control() != "":
 		return nil
 	case steering.Number("CALM") != 0: // as on a developer's machine, with ext4 and loopback
@@ -142,6 +144,8 @@ func (w *world) networkChoices() (chosen network.Choices) {
 func (w *world) orderAt(s *server) disk.Order {
 	for _, it := range w.choices {
 		if it.Kind == directoryOrder {
+			// Any other Order than ByName (0) and Reversed (1) is the seed of a hash. The bit 2
+			// ensures that.
 			return ifElse(it.IsReversed, disk.Reversed, disk.Order(stream(w.seed, directoryOrder, s.id)|2))
 		}
 	}

@@ -47,6 +47,7 @@ const largeCommand = "large command"
 // An operation is a client's call.
 type operation struct {
 	*item
+	// invoked and responded are logical times; see moment.
 	invoked, responded float64
 	// answer is nil while the call is open.
 	answer     *protocol.Answer
@@ -79,6 +80,7 @@ type clients struct {
 }
 
 // moment returns a logical time that never repeats: 12.000003 is after line 12 of the wire.
+// The wire is the recording of the run's messages.
 func (c *clients) moment() float64 {
 	c.lastMoment = max(c.lastMoment+1, 1e6*int64(steering.Lines()))
 	return float64(c.lastMoment) / 1e6
@@ -113,6 +115,7 @@ func callText(it *item) string {
 	).Replace(text)
 }
 
+// offers reports whether the server has started, and its adapter has this kind of call.
 func (s *server) offers(kind string) bool { return s.isReady() && slices.Contains(s.life.parts, kind) }
 
 // openCalls returns the number of clients that are waiting at a server, and have not given up.
@@ -129,6 +132,7 @@ func (w *world) openCalls(s *server) (count int) {
 }
 
 // prepareCall is prepareFault for a call.
+// It returns the call in words, and the function that makes it, or nil if it cannot be made now.
 func (w *world) prepareCall(it *item) (text string, call func()) {
 	s, isChange := w.server(it.Servers[0]), it.Kind == protocol.Add || it.Kind == protocol.Remove
 	if !s.offers(it.Kind) || it.Kind == protocol.Call && !slices.Contains(s.life.calls, it.Key) || isChange && !w.mayChange(it) {
@@ -162,6 +166,7 @@ func (w *world) call(it *item) *operation {
 		Member: it.Member, Timeout: w.timeoutOf(it),
 	})
 	w.operations = append(w.operations, op)
+	// This server is cut off for long, so the value must not be committed; see majority.go.
 	if it.Value != "" && s.loss == partition {
 		w.cutOff[it.Value] = s.id
 	}
@@ -169,10 +174,12 @@ func (w *world) call(it *item) *operation {
 	return op
 }
 
+// answered records the answer to a call, and tells the planner or the client that waits for it.
 func (w *world) answered(s *server, answer *protocol.Answer) {
 	op := w.operations[answer.ID]
 	op.answer, op.responded, op.answeredAt = answer, w.moment(), milliseconds(now())
 	// A late error may come from a leader that is only cut off.
+	// If the adapter reports no roles, the answers to writes tell which server seems to lead.
 	if s.life.role == "" && op.Value != "" && (!answer.HasFailed || now()-op.At < w.unit) {
 		s.life.seemsLeader = !answer.HasFailed
 	}
@@ -216,6 +223,7 @@ func (w *world) answered(s *server, answer *protocol.Answer) {
 // valueIn returns the value in the result of a read, which may have quotes or a line break, too.
 func (w *world) valueIn(result, call string, op *operation) string {
 	value := inspect.Values(result)
+	// After damage or an upgrade, garbage may be a bug of the Raft. Otherwise the adapter is wrong.
 	if value == "" && result != "" && (w.isAnyDamaged() || w.seed&isUpgrade != 0) { // the judges report it
 		return strconv.Quote(result[:min(len(result), 80)])
 	}

@@ -71,6 +71,7 @@ func (w *world) runFor(duration time.Duration) {
 		}
 		c.setTimer(wakeAt)
 		<-c.timer.C
+		// No timer runs now, so add need not move it.
 		c.wakeAt = 0
 		w.checkWork()
 	}

@@ -28,11 +28,13 @@ func (w *world) prepareClockFault(it *item) (text string, inject func()) {
 	if it.Kind == clockDrift {
 		text = fmt.Sprintf("the clock of %s runs %.3g%% %s", names, 100*math.Abs(it.Drift), ifElse(it.Drift < 0, "slow", "fast"))
 	}
+	// ClockDrift is the most that the adapter says its Raft tolerates.
 	if math.Abs(it.Drift) > w.ClockDrift {
 		return text, nil
 	}
 	return text, func() {
 		w.noteCondition(ifElse(it.Kind == clockDrift, "clock drift", "clock jump"))
+		// The cluster gets that much more time to recover after the faults.
 		w.aftermath += it.Step.Abs()
 		for _, id := range it.Servers {
 			s := w.server(id)
@@ -84,6 +86,7 @@ func (p *planner) outliveLease(way direction) {
 		p.write(old, atOnce)
 		p.read(old, p.electionTime()/2) // some leases are renewed only by reads
 		w.runFor(p.electionTime())
+		// The record of the partition waits, since shorten will change its length.
 		holdNotes()
 		apart := p.stage(item{Kind: partition, Servers: ids(old), Lasts: 5 * w.unit})
 		resumesAt := now()
@@ -92,6 +95,7 @@ func (p *planner) outliveLease(way direction) {
 		} else if stepped := ifElse(way == back, []*server{old}, others); w.mayJump() {
 			p.stage(item{Kind: clockJump, Servers: ids(stepped...), Step: time.Duration(way) * min(6*w.unit, longestStep)})
 		}
+		// An empty hook keeps the planner from aiming its usual faults at the election.
 		p.onElection = func(*server) {}
 		if p.awaitElection(3*w.unit, others...) {
 			read := item{Kind: protocol.Read, Key: p.key(p.written)}

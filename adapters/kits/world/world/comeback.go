@@ -1,6 +1,9 @@
 // This file is the part of the planner that overwrites a deposed leader's last entries, and may bring it
 // back to power. What it remembers of its first term is then false, in its caches, in its configuration
 // and on its disk, and so are the replies on their way to it. Random faults rarely line up so much.
+//
+// The planner adds faults and calls to a run by inject and stage, and shorten ends a partition early.
+// A cut stops the packets from its first server to the others. w.unit is the election timeout.
 
 package main
 
@@ -12,6 +15,8 @@ import (
 )
 
 // comeBack gives up at the first election that does not take place.
+// It cuts the leader off with a minority, lets the majority elect a second leader that overwrites
+// the first one's entries, and then helps the first to win again.
 func (p *planner) comeBack() {
 	holdNotes()
 	defer releaseNotes()
@@ -66,6 +71,8 @@ func (p *planner) holdReplies(leader *server, followers, others []*server) (held
 // useOldReplies gives a leader entries at the indexes of the overwritten ones. They may reach so few
 // voters that only its former followers would complete a majority.
 func (p *planner) useOldReplies(leader *server, voters []*server, followers int) {
+	// reached is the number of voters that, with the leader and its former followers, make a
+	// majority.
 	if reached := len(p.w.those((*server).isMember))/2 - followers; followers > 0 && p.Chance(0.5) {
 		unreached := p.w.those(func(s *server) bool { return s.isMember() && s != leader && !slices.Contains(voters[:reached], s) })
 		p.inject(atOnce, item{Kind: cut, Servers: append(ids(leader), ids(unreached...)...), Lasts: p.timeoutsBetween(1.5, 2.5)})
@@ -85,6 +92,7 @@ func (p *planner) awaitElection(patience time.Duration, candidates ...*server) b
 
 // overwrite cuts off the leader, and lets first it and then its successor append entries. It returns the
 // first leader once that has had the time to replace its entries.
+// lost and kept make the writes of the first leader and of its successor.
 func (p *planner) overwrite(lost, kept func()) *server {
 	holdNotes()
 	defer releaseNotes()
@@ -159,6 +167,7 @@ func (p *planner) overwriteChange() {
 		change(protocol.Add, newcomer)
 	}
 	others := without(w.those(func(s *server) bool { return s.status != spare }), old)
+	// Cut each link between two of the others.
 	for i := range len(others) - 1 {
 		p.stage(item{Kind: cut, Servers: ids(others[i:]...), IsMutual: true, Lasts: 4 * w.unit})
 	}

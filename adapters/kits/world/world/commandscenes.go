@@ -1,6 +1,7 @@
 // This file has scripted runs (scenes, listed in scenes.go) for bugs that need a certain kind of
 // client command: a write that is retried after a lost reply, a deletion that a follower learns of
-// only by a snapshot, and very large values.
+// only by a snapshot, and very large values. stage adds a fault to the run, shorten ends it early,
+// and w.unit is the election timeout.
 
 package main
 
@@ -27,6 +28,7 @@ func (p *planner) loseReplies() {
 		p.write(s, atOnce) // which opens its connections
 		w.runFor(p.electionTime())
 		holdNotes()
+		// Packets still leave s, but none reaches it.
 		var cuts []*item
 		for _, id := range others {
 			cuts = append(cuts, p.stage(item{Kind: cut, Servers: []int{id, s.id}, Lasts: 4 * w.unit}))
@@ -75,6 +77,7 @@ func (p *planner) deleteUnseen() {
 	p.call(p.leader, justAfter, item{Kind: protocol.Delete, Key: key})
 	w.runFor(p.electionTime())
 	p.runLoad(30, w.unit/4)
+	// One of the adapter's further calls may take a snapshot.
 	if p.leader.offers(protocol.Call) {
 		p.callAny(p.leader)
 	}
@@ -125,6 +128,7 @@ func (p *planner) growCommands(sizes ...int) {
 	w.runFor(w.unit)
 	before := p.commits
 	p.settle()
+	// All restart, but only if the cluster still commits.
 	for _, s := range w.those(func(*server) bool { return w.mayRestart() && p.commits > before }) {
 		p.stage(item{Kind: kill, Servers: ids(s), Lasts: w.unit / 10})
 	}

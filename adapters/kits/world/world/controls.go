@@ -46,6 +46,7 @@ func (p *planner) forgetAll() {
 		w.servers[i] = w.newServer(old.id, ifElse(slices.Contains(w.Members, old.id), member, spare))
 		w.servers[i].lives = -1
 	}
+	// The world forgets the old cluster too, and starts the new one as it did at first.
 	w.hasCommitted, w.highestCommit, p.sightings = false, 0, newSightings(w.servers[0])
 	for _, s := range w.servers {
 		w.start(s)

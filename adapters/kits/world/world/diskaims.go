@@ -38,21 +38,25 @@ func (p *planner) beginDiskFaults() bool {
 	if !p.hasDiskFaults || !w.hasCommitted && !p.warmUp() {
 		return false
 	}
+	// A Raft that stores no files can still get errors if its own storage asks the kit for them.
 	if !w.storesState() && !slices.ContainsFunc(w.servers, func(s *server) bool { return s.disk.Asks() }) {
 		return false
 	}
 	p.hasKills = w.allows(protocol.Restarts)
 	p.hasPowerLosses = p.hasKills && w.allows(protocol.PowerLosses)
 	p.atDisk, p.damages = 0.7, w.DiskFaults&anyDamage != 0 && w.storesState() && (w.DiskFaults&anyError == 0 || p.Chance(0.7))
+	// Damage needs fixed members, so that the world knows that it hits only a minority.
 	p.hasChanges = p.hasChanges && !p.damages && w.mayRestart()
 	return true
 }
 
 // injectError arms an error of one of these kinds, and reports whether the adapter has any. A long
 // fault is shorter, so that a retry may succeed within the time.
+// passing is the number of calls that succeed first.
 func (p *planner) injectError(s *server, kinds protocol.DiskFaults, passing int, within time.Duration) bool {
 	var choices []string
 	for calls, kind := range errorKinds {
+		// errorKinds and the bits of DiskFaults have the same order: writes, syncs, reads.
 		if p.w.DiskFaults&kinds&(1<<calls) != 0 {
 			choices = append(choices, kind)
 		}
@@ -61,10 +65,12 @@ func (p *planner) injectError(s *server, kinds protocol.DiskFaults, passing int,
 		return false
 	}
 	it := item{Kind: choices[p.Intn(len(choices))], Servers: ids(s), Lasts: within}
+	// A long fault fails each call while it lasts, and a full disk gives ENOSPC.
 	it.Passing, it.IsLong, it.IsFull = passing, p.Chance(0.3), it.Kind != readError && p.Chance(0.4)
 	if it.IsLong {
 		it.Lasts = p.Between(within/4, within*3/4)
 	}
+	// A call that fails may still have had all of its effect, or some.
 	if it.Kind == syncError && p.Chance(0.2) {
 		it.Effect = disk.AllEffect
 	} else if it.Kind != syncError && p.Chance(0.4) {
@@ -105,6 +111,7 @@ func (p *planner) afterError(s *server) {
 		if s.life != failed {
 			return
 		}
+		// This crash does not count against the limit of the phase.
 		p.crashes--
 		if p.crashAndRestart(s) && p.Chance(0.6) {
 			p.isolate(s, atOnce, p.timeoutsBetween(1.1, 1.3))

@@ -56,6 +56,7 @@ func (w *world) canSpare(s *server) bool {
 }
 
 func (w *world) diskFaultNames() (names []string) {
+	// Each round takes the lowest bit that is set.
 	for rest := uint(w.DiskFaults); rest != 0; rest &= rest - 1 {
 		names = append(names, protocol.DiskFaultNames[bits.TrailingZeros(rest)])
 	}
@@ -63,6 +64,8 @@ func (w *world) diskFaultNames() (names []string) {
 }
 
 // prepareError is prepareFault for an error.
+// It returns the fault in words, and the function that injects it. That is nil if the adapter has
+// not asked for such errors, or the cluster could not survive this one.
 func (w *world) prepareError(it *item) (text string, inject func()) {
 	s, calls := w.server(it.Servers[0]), disk.Calls(slices.Index(errorKinds, it.Kind))
 	call := strings.TrimSuffix(it.Kind, "-error")
@@ -171,9 +174,11 @@ func (w *world) takeOwnDamage(s *server) {
 // stopped handles a process that has ended after an error or damage.
 func (w *world) stopped(s *server, ending link.Ending) {
 	ending.Message = logTime.ReplaceAllString(ending.Message, "")
+	// A life that has lasted an election timeout amid faults begins the count anew.
 	if s.stops++; now()-s.life.began > w.unit && !w.haveEnded {
 		s.stops = 1
 	}
+	// The faults are over and its files are whole, so it has no reason to keep stopping.
 	if w.haveEnded && s.stops >= mostExits && !s.isLost {
 		w.fail(s, "start", ending)
 	}
@@ -189,6 +194,7 @@ func (w *world) stopped(s *server, ending link.Ending) {
 		}
 	case !s.isDamaged || s.stops < mostFailedRepairs:
 		w.noteCondition("restart")
+		// The pause doubles with each stop, from 0.2 to 1.6 election timeouts (w.unit).
 		w.startAfter(s, w.unit/5<<min(s.stops-1, 3))
 	}
 }

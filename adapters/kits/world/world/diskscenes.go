@@ -4,6 +4,9 @@
 //
 // For example, failEntry lets the write of an entry fail at a server that the commit needs. If that
 // server acknowledges the entry anyway, the election that follows loses a committed entry.
+//
+// The methods belong to the planner, which adds faults and calls to the run. w.unit is the election
+// timeout, and w.DiskFaults has a bit for each kind of fault that the user's adapter asks for.
 
 package main
 
@@ -16,6 +19,7 @@ import (
 
 const scenesPerRun = 3
 
+// failDisks plays a few scenes, drawn among those that the adapter's faults allow.
 func (p *planner) failDisks() {
 	w, usual, atWindow := p.w, p.atDisk, p.atWindow
 	defer p.watchDisks(false)
@@ -23,6 +27,7 @@ func (p *planner) failDisks() {
 	holdNotes()
 	defer releaseNotes()
 	for scene := 1; scene <= scenesPerRun; scene++ {
+		// These are the chances of random disk faults and crashes, which would disturb a script.
 		if p.atDisk, p.atWindow = 0, 0; !p.awaitCalm() {
 			return
 		}
@@ -56,6 +61,7 @@ func (p *planner) missingFaults() (missing []protocol.DiskFaults) {
 	if p.damages && !w.conditions[membershipChange] && !w.isAnyDamaged() {
 		asked = w.DiskFaults & anyDamage
 	}
+	// WriteErrors is the lowest bit.
 	for kind := protocol.WriteErrors; kind <= asked; kind <<= 1 {
 		if asked&kind != 0 && !w.hasStruck(kind) {
 			missing = append(missing, kind)
@@ -92,6 +98,8 @@ func (p *planner) addMissingFault() {
 
 // endWithDiskFault gives most runs without disk faults one at their end, where it disturbs no other plan.
 func (p *planner) endWithDiskFault() {
+	// atDisk is positive if the run has had disk faults, and phases is 0 if it has no random
+	// faults.
 	if w := p.w; p.atDisk > 0 || p.phases == 0 || w.DiskFaults&(anyError|anyDamage) == 0 || !w.hasCommitted || !p.Chance(0.5) {
 		return
 	}
@@ -196,6 +204,8 @@ func (p *planner) failEachRead() {
 		}
 	}
 	passThreshold()
+	// passing is the number of reads that succeed. Once it exceeds those of a start, no error
+	// strikes.
 	for passing, hasStruck := 0, true; passing < mostReads && hasStruck && p.awaitCalm(); passing++ {
 		lives := s.lives
 		p.stage(item{Kind: readError, Servers: ids(s), Lasts: w.unit / 6, Fault: disk.Fault{Passing: passing}})
@@ -213,6 +223,7 @@ func (p *planner) failEachRead() {
 // crashes, and meets a rival of the same term: the old leader, which has been down meanwhile.
 func (p *planner) failVote() {
 	w, leader := p.w, p.leader
+	// With isOwn, the voter is chosen beforehand, so the vote that fails may be that for itself.
 	voter, isOwn := p.anyOf(p.followers()), p.Chance(0.3)
 	if isOwn { // it may be the first to stand
 		p.injectError(voter, changeErrors, int(p.Pick(0, 0, 1)), 2*w.unit)
@@ -238,6 +249,7 @@ func (p *planner) failVote() {
 	if p.onCandidacy = nil; hidden == nil {
 		return
 	}
+	// quorum[0] is the candidate.
 	if p.elected != quorum[0] && !p.awaitElection(w.unit*3/5, quorum[0]) {
 		w.shorten(hidden)
 		return
@@ -265,11 +277,13 @@ func (p *planner) failOverwrite() {
 // failAmidWrites keeps the servers busy. It aims at rare windows, as in a snapshot, and at the writes
 // that follow them.
 func (p *planner) failAmidWrites() {
+	// left is the number of faults that are still to be aimed.
 	w, left := p.w, 3
 	p.onFileChange = func(s *server, change disk.Change) bool {
 		if left == 0 || p.fileChanges[s] > 0 {
 			return false
 		}
+		// A window is the moment after a step on a file. Its weight is 0 unless it is rare.
 		if p.Chance(0.03 + 0.1*p.weight(p.pass(s, change))) {
 			left--
 			p.failSoon(s, int(p.Pick(1, 3)))

@@ -37,6 +37,8 @@ func (w *world) hasLostPeer(s *server, message string) bool {
 		}
 	}
 	isAway := func(other *server) bool { return other != s && other.isMember() && !other.isReady() }
+	// The trouble is a partition in force, a member that is down, an error of a socket or a late
+	// packet since then, or a fault that has held a server up.
 	return len(w.barriers) > 0 || len(w.those(isAway)) > 0 || max(s.life.failedAt, w.troubledAt) > max(since, 0) ||
 		slices.ContainsFunc(w.holds, func(hold period) bool { return hold.to > since })
 }
@@ -44,6 +46,7 @@ func (w *world) hasLostPeer(s *server, message string) bool {
 // logTime matches the date and time that package log puts before a message.
 var logTime = regexp.MustCompile(`\d{4}/\d\d/\d\d \d\d:\d\d:\d\d(\.\d+)? `)
 
+// exited handles a process that has exited: it reports a failure, or starts the server again later.
 func (w *world) exited(s *server, ending link.Ending) {
 	ending.Message = logTime.ReplaceAllString(ending.Message, "")
 	if w.isSettingUp && w.has[protocol.SetUp] {
@@ -53,6 +56,7 @@ func (w *world) exited(s *server, ending link.Ending) {
 	kind := ifElse(w.isStarting(s.life, ending), "start", "exit")
 	// Before the first commit, a peer may not have started yet.
 	mayMissPeer := w.hasLostPeer(s, ending.Message) && (w.hasInjected || !w.hasCommitted)
+	// A status below leaving means that nobody has asked to remove the server. fail ends the run.
 	if kind == "exit" && s.status < leaving && !mayMissPeer {
 		w.fail(s, kind, ending)
 	}
@@ -76,6 +80,7 @@ func (w *world) exited(s *server, ending link.Ending) {
 		w.fail(s, kind, ending)
 	default:
 		// Servers that end together start together, since each may need the others at once.
+		// The pause grows from one election timeout to eight.
 		pause := w.unit << min(s.exits/2, 3)
 		w.after(pause-now()%pause, func() { w.start(s) })
 	}

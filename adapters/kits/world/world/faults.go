@@ -89,6 +89,7 @@ func (w *world) prepareFault(it *item) (text string, inject func()) {
 	default:
 		w.refuseItem("an item has the unknown kind %q, perhaps of a newer raft-ref", it.Kind)
 	}
+	// Only the weather gets here. It ends by itself, unless a later item has replaced it.
 	return fmt.Sprintf("for %v, %s", lasts, text), func() {
 		w.addHold(it)
 		w.setWeather(it.Kind, it)
@@ -119,6 +120,7 @@ func (w *world) prepareOutage(it *item) (text string, inject func()) {
 		if files, _ := s.disk.Unsynced(); it.Kind == kill && len(files) > 0 {
 			hasData := false
 			err := s.disk.Read(func(name, data string) { hasData = hasData || data != "" && slices.Contains(files, name) })
+			// Files without any data have only had their space allocated.
 			kind := ifElse(err == nil && !hasData, "allocation", "unsynced")
 			named := strings.Join(files[:min(len(files), 2)], " and ")
 			noteEvent(meaning{Kind: kind}, object{"server": s.id}, "server %d had not synced its last write to %s", s.id, named)
@@ -181,6 +183,8 @@ func (w *world) unblock(it *item) {
 }
 
 // shorten ends a partition or a cut at once, as if the item had been that short. It needs holdNotes.
+// That holds back the item's record, which gets the new length. The end comes a nanosecond from
+// now.
 func (w *world) shorten(it *item) {
 	if slices.Contains(w.barriers, it) && now()+1 < it.At+it.Lasts {
 		it.Lasts = now() + 1 - it.At
@@ -201,6 +205,7 @@ func (w *world) isBlocked(from, to int) bool {
 
 // delay draws the travel time of a packet.
 func (w *world) delay(packet network.Packet, random *rand.Rand) time.Duration {
+	// Each packet passes here, so this is also where the world observes the traffic.
 	w.planner.seePacket(packet)
 	w.countPacket(packet)
 	w.markLine()
@@ -212,6 +217,8 @@ func (w *world) delay(packet network.Packet, random *rand.Rand) time.Duration {
 		rates = *it.Delays
 	}
 	late := ifElse(packet.IsReply, rates.LateReply, rates.LateRequest)
+	// usualRoundTrip is the mean without faults. A packet that takes over twice that counts as held
+	// up.
 	travel := w.scaled(diceOf(random).TravelTime(max(w.unit, usualUnit), packet.IsVote, late, rates.LateVote)) + w.snapshotDelay
 	if w.snapshotDelay = 0; travel > 2*w.scaled(usualRoundTrip) {
 		w.troubledAt = max(w.troubledAt, now()+travel)
@@ -264,6 +271,8 @@ func (w *world) endFaults() {
 	w.heal()
 }
 
+// heal ends the faults in force and restarts the servers. Lasting faults, which take a minority
+// away to see whether the rest can do without it, stay (majority.go).
 func (w *world) heal() {
 	if len(w.barriers) > 0 {
 		w.troubledAt = max(w.troubledAt, now())
@@ -300,6 +309,7 @@ func (w *world) seeSnapshot(to *server) {
 	}
 	w.awaitedSnapshot, w.snapshotDelay = nil, it.Latency
 	life, commit, applied := to.life, to.life.commit, to.life.applications
+	// Just before the snapshot arrives: if its receiver has got further meanwhile, it is outdated.
 	w.after(it.Latency-1, func() {
 		if to.life == life && (life.commit > commit || life.applications > applied) {
 			w.reach(outdatedSnapshot)

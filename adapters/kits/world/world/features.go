@@ -12,6 +12,8 @@ import (
 // features selects the faults of a run. Most runs lack several, since a fault may keep the cluster
 // from the state in which another does harm.
 type features struct {
+	// phases counts the periods with newly drawn rates of faults, and keys those that clients
+	// write.
 	phases, keys int
 
 	hasKills, hasPowerLosses, hasResets, hasCuts, hasFreezes bool
@@ -38,9 +40,12 @@ type features struct {
 
 func (w *world) drawFeatures() features {
 	d := w.kindDice("features")
+	// A scene is a scripted run, and a control breaks Raft's assumptions on purpose, to test the
+	// checks. The control oldAnswer only falsifies the reads of a random run.
 	if w.scene != nil || control() != "" && control() != oldAnswer {
 		return features{keys: everyKey, isScripted: true}
 	}
+	// A run without faults has only clients.
 	if steering.Number("CALM") != 0 {
 		return features{keys: 2, hasDeletes: true, hasComparisons: true}
 	}

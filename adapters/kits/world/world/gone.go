@@ -41,9 +41,11 @@ func (w *world) findStores() {
 // of them shows a loss, since a follower may erase its store to get a snapshot. A snapshot may hide its values,
 // but a compaction leaves some file beside the log, and gzip, zstd, Snappy and LZ4 leave a mark.
 func (r *recovery) gone() (text string, isLoss bool) {
+	// The witness is an acknowledged write whose key no client has tried to delete.
 	index := slices.IndexFunc(r.operations, func(op *operation) bool {
 		return op.isAcknowledged() && !slices.ContainsFunc(r.operations, func(it *operation) bool { return it.Kind == protocol.Delete && it.Key == op.Key })
 	})
+	// These are the magic bytes of gzip, zstd, Snappy and LZ4.
 	marks := []string{"\x1f\x8b\x08", "\x28\xb5\x2f\xfd", "\xff\x06\x00\x00", "\x04\x22\x4d\x18"}
 	isEmpty := func(s *server) bool {
 		return s.directories(func(directory, data string) bool {
@@ -55,6 +57,8 @@ func (r *recovery) gone() (text string, isLoss bool) {
 	if index < 0 || len(empty) == 0 {
 		return "", false
 	}
+	// The files may mislead, so the empty servers are asked too. Any value in an answer clears
+	// them.
 	write, first := r.operations[index], len(r.operations)
 	for _, kind := range []string{protocol.Read, protocol.Local, protocol.ReadAll} {
 		for _, s := range empty {
@@ -75,5 +79,6 @@ func (r *recovery) gone() (text string, isLoss bool) {
 	} else if 2*len(empty) > len(r.those((*server).isMember)) {
 		return "a majority has deleted acknowledged writes: " + text, true
 	}
+	// A minority is no loss. The text is then appended to the report of the stall.
 	return "; " + text, false
 }

@@ -11,6 +11,8 @@ import (
 // noteHistory notes the operations that can matter. A write with an unknown outcome may never take
 // effect, so it matters only if its value was read or expected, or if it can explain a failed comparison.
 func (w *world) noteHistory() {
+	// wasSeen has the values that were read or expected, and hasMismatch the keys of failed
+	// comparisons.
 	wasSeen, hasMismatch := map[string]bool{}, map[string]bool{}
 	for _, op := range w.operations {
 		if wasSeen[op.Expected] = true; op.isRead() {
@@ -22,6 +24,7 @@ func (w *world) noteHistory() {
 	var history []object
 	for _, op := range w.operations {
 		entry := object{"client": serverNames(op.Servers), "key": op.Key, "invoked": op.invoked}
+		// A Propose returns before the commit, so its outcome is unknown.
 		isAnswered := op.hasSucceeded() && op.Kind != protocol.Propose
 		var result any = "OK"
 		switch {

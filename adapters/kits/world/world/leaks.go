@@ -24,11 +24,13 @@ const (
 func (r *recovery) awaitSteadySockets() bool {
 	sockets := func(s *server) int { return r.network.Dialled(s.id) }
 	s := slices.MaxFunc(r.servers, func(a, b *server) int { return sockets(a) - sockets(b) })
+	// Only one scripted run (scene) looks for leaks. It watches the server with the most sockets.
 	if r.scene == nil || !r.scene.seeksLeaks || sockets(s) <= fewSockets {
 		return true
 	}
 	var counts [2]int
 	for period := range counts {
+		// Write about 50 times in each period.
 		for end := now() + idleTimeouts; now() < end; r.await(idleTimeouts/50, func() bool { return false }) {
 			r.probe(0)
 		}
@@ -41,6 +43,7 @@ func (r *recovery) awaitSteadySockets() bool {
 		}
 	}
 	earlier, later := counts[0], counts[1]
+	// A leak about doubles the count. Growth by less than half is a pool that levels off.
 	if 2*later < 3*earlier {
 		return true
 	}

@@ -131,6 +131,7 @@ func environment() []string {
 	return append(slices.DeleteFunc(os.Environ(), ignoredVariable.MatchString), "GOGC=off", "TZ=UTC")
 }
 
+// launch starts a process of the adapter, which first reads the setup.
 func (w *world) launch(options link.Options, setup protocol.Setup) *link.Process {
 	setup.Options, setup.SnapshotThreshold = w.options, w.snapshotThreshold()
 	options.Start[link.Server] = []byte(asJSON(setup))
@@ -189,6 +190,7 @@ func (w *world) describe(count int) {
 
 // start begins a new life of a server, unless it is up or has left the cluster.
 func (w *world) start(s *server) {
+	// A lasting kill (s.loss) keeps it down, too, until that fault ends.
 	if s.isUp() || s.status == retired || s.lastExit != nil || s.loss == kill {
 		return
 	}
@@ -212,12 +214,14 @@ func (w *world) start(s *server) {
 	options.Receive[link.Server] = func(data []byte) { w.receive(s, decode(data)) }
 	options.Receive[link.Network] = func(data []byte) { w.network.Output(s.id, data) }
 	options.Answer[link.Network] = func(data []byte) []byte { return w.network.Answer(s.id, data) }
+	// This is the usual time of a sync. w.unit is the election timeout.
 	sync := min(w.unit/300, time.Millisecond)
 	if w.scene != nil && w.scene.hasHardDisks {
 		sync, s.disk.LosesAll = 15*sync, true
 	}
 	s.disk.Connect(&options, disk.Settings{
 		Seed: seed, Sync: sync, Order: w.orderAt(s), ReordersNames: w.DiskFaults&protocol.ReorderedWrites != 0,
+		// DISK_MODEL selects the disk of an older release, for the runs that it has saved.
 		IsBarePOSIX: w.BarePOSIX, IsFirstModel: steering.Number("DISK_MODEL") == 1,
 		IsLenient: slices.Contains([]int64{1, 2}, steering.Number("DISK_MODEL")),
 	})
@@ -242,7 +246,7 @@ func (w *world) start(s *server) {
 			w.applyWeather(kind, s)
 		}
 	}
-	s.disk.Watch(steering.Setting("SCHEDULE") != "") // see loose.go
+	s.disk.Watch(steering.Setting("SCHEDULE") != "") // a replay may time a crash by a step on a file
 	w.planner.afterStart(s)
 }
 
@@ -251,9 +255,11 @@ func (w *world) noteLife(s *server, event string) {
 }
 
 // stop ends a life, and notes what its files have lost.
+// The event, such as kill or power, decides whether unsynced writes survive.
 func (w *world) stop(s *server, event string) {
 	w.warnOfLongLock(s.life)
 	s.life.process.Kill()
+	// Decide up to where in the wire the terms that this life has shown must be on its disk.
 	switch {
 	case s.disk.Inherits(): // it may show a term that it has read, and need not sync that until it relies on it
 	case s.life.hasDiskError:
@@ -279,6 +285,7 @@ func (w *world) stop(s *server, event string) {
 	}
 	if event == power || event == tornRecord {
 		w.network.PowerOff(s.id)
+		// While a run is shortened, w.spared names the kinds of files that stay whole.
 		take(s.disk.PowerLoss(seed, func(name string) bool { return slices.Contains(w.spared, formOf(name)) }))
 	} else {
 		w.network.Kill(s.id)
@@ -308,12 +315,15 @@ func (w *world) ended(s *server, ending link.Ending) {
 		w.refuseWith(refusal{Problem: refusalText(ending), IsMistake: true})
 	case (ending.Kind == link.Panic || ending.Kind == link.Fatal) && slices.ContainsFunc(ending.Stack, isOfSupervisor):
 		panic("the supervisor has crashed:\n" + ending.Output)
+	// To end after a fault of the disk is correct, even by a panic.
 	case (s.life.hasDiskError || s.isDamaged) && slices.Contains([]link.Kind{link.Exit, link.Panic, link.Fatal}, ending.Kind):
 		w.stopped(s, ending)
 	case ending.Kind == link.Exit:
 		w.exited(s, ending)
+	// These are limits of the simulation, and no bugs of the Raft.
 	case ending.Kind == link.Unsure, ending.Kind == link.Unsupported:
 		w.fail(s, string(ending.Kind), ending)
+	// Before any fault, a failed start is a mistake in the setup.
 	case !s.life.isStarted && !w.hasInjected:
 		w.refuseEnding(fmt.Sprintf("server %d does not start", s.id), ending)
 	case ending.Kind == link.Spin:

@@ -38,10 +38,12 @@ type loading struct {
 }
 
 // prepareLoad is prepareFault for a load.
+// It returns the load in words, and the function that begins it, or nil if it cannot run.
 func (w *world) prepareLoad(it *item) (text string, begin func()) {
 	s := w.server(it.Servers[0])
 	kind := ifElse(s.offers(protocol.Write), protocol.Write, protocol.Propose)
 	text = fmt.Sprintf("clients %s up to %d values at %s, from %s on", kind, it.Count, serverNames(it.Servers), protocol.Value(it.First))
+	// The values from firstProbe on are reserved for the fault-free phase at the end of the run.
 	if !s.offers(kind) || it.First < firstLoaded || it.First+it.Count > firstProbe {
 		return text, nil
 	}
@@ -120,6 +122,7 @@ func (p *planner) lengthenLog(count int) {
 	if !p.runLoad(sample, callTimeout*w.unit) {
 		return
 	}
+	// Allow a quarter more than the sample suggests. w.unit is the election timeout.
 	lasts := min((now()-began)*time.Duration(count)/sample*5/4, longestLoad*w.unit)
 	absence := max(lasts, w.unit/2) + w.unit/2
 	end := now() + absence
@@ -140,6 +143,7 @@ func (p *planner) runLoad(count int, lasts time.Duration) bool {
 	w, first := p.w, firstLoaded+p.loaded
 	p.loaded += count
 	it := p.inject(atOnce, item{Kind: load, Servers: ids(p.leader), First: first, Count: count, Unique: uniqueValues, Lasts: lasts})
+	// The item is due in a nanosecond, so it has begun after two.
 	for w.runFor(2); now() < it.At+lasts && !it.IsSkipped && w.loading.clients > 0; steering.Flush() {
 		w.runFor(w.scaled(time.Millisecond))
 	}

@@ -44,6 +44,7 @@ func (w *world) seeFileChange(s *server, change disk.Change) {
 	if change.Kind == disk.Create {
 		s.emptyFile, s.createdAt = change.File, now()
 	} else if change.File == s.emptyFile && change.Kind < disk.Sync || change.Kind == disk.Rename {
+		// The kinds below Sync are those that change a file.
 		s.emptyFile = ""
 	}
 	if change.Kind == disk.Paused {
@@ -57,6 +58,7 @@ func (w *world) takeAim(it *item) object {
 	// Any server may forward a write, so answers alone show no leader.
 	leaders := w.those(func(s *server) bool { return s.isUp() && s.life.seemsLeader && (s.life.role != "" || w.hasDecoded) })
 	found, text, file := aim{Leader: ids(leaders...)}, "", ""
+	// Today's leader takes the part of the server that led when the item was recorded.
 	if it.Aim != nil && len(it.Aim.Leader) == 1 && len(leaders) == 1 {
 		w.cast(it.Aim.Leader[0], leaders[0])
 	}
@@ -68,6 +70,7 @@ func (w *world) takeAim(it *item) object {
 		if it.Kind != kill && it.Kind != power || s == nil {
 			continue
 		}
+		// A crash within a microsecond of a step on a file has interrupted that step.
 		if verb := stepVerbs[s.lastChange.Kind]; s.changedAt > max(0, now()-time.Microsecond) {
 			file = s.lastChange.File
 			found.Step, text = verb+formOf(file), "had just "+verb+file
@@ -94,6 +97,8 @@ func (w *world) cast(part int, s *server) {
 func (w *world) scheduleLoosely(it *item, previous time.Duration) time.Duration {
 	planned, isDue := it.At, false
 	if it.Aim != nil && it.Aim.Step != "" && len(it.Servers) > 0 {
+		// Wait for the step from two election timeouts before the planned time, for up to ten.
+		// Without a known leader, any server that makes the step will do.
 		w.runFor(max(previous, planned-2*w.unit) - now())
 		onStep = func(s *server, step string) {
 			if !isDue && step == it.Aim.Step && (it.Aim.Leader == nil || s == w.standIn(it.Servers[0])) {

@@ -151,6 +151,8 @@ func isHello() bool { return steering.Number("HELLO") != 0 }
 // startCluster asks a first process for the adapter's Config, and starts all servers.
 func (w *world) startCluster() {
 	wanted := int(steering.Number("SERVERS"))
+	// The size is the user's, or else that of the scripted run (scene), or 3 for a control, or
+	// drawn.
 	count := wanted
 	if count == 0 && w.scene != nil {
 		count = w.scene.servers

@@ -22,6 +22,7 @@ type minority struct {
 	cutOff map[string]int
 }
 
+// lost returns the servers that a lasting fault has taken away.
 func (w *world) lost() []*server { return w.those(func(s *server) bool { return s.loss != "" }) }
 
 // lastingFaults has, for each kind of item that can last, its words and the situation that it reaches.
@@ -49,6 +50,8 @@ func (w *world) prepareLasting(it *item) (text string, inject func()) {
 			w.barriers = append(w.barriers, it)
 			w.network.Changed()
 		case it.Kind == slowDisk:
+			// A hold is a time in which a server is not expected to have stored its state; see
+			// settling.go.
 			w.addHold(&item{Lasts: forever})
 			w.setWeather(slowDisk, it)
 		case s.isUp() && it.Kind == freeze:
@@ -92,6 +95,7 @@ func (w *world) awaitMajority() bool {
 	}
 	w.runFor(w.unit / 2)
 	noteEvent(meaning{Kind: "fault-ends"}, object{}, "the fault of %s ends", serverNames(ids(lost...)))
+	// The probes are the writes that have shown the commit. The next recovery needs new ones.
 	w.minority, w.firstProbe = minority{}, w.firstProbe+len(r.probes)
 	for _, s := range w.servers {
 		if s.isUp() && s.loss == freeze {

@@ -83,10 +83,12 @@ const changeTimeout = 40
 // endless only if an attempt without faults has got no answer in time.
 func (r *recovery) awaitChange() bool {
 	change := r.pendingChange
+	// Without a server that was stopped or has lost its disk, a correct change may never end.
 	if change == nil || slices.ContainsFunc(r.servers, func(s *server) bool { return s.status == retired || s.mayBeLost() }) {
 		return true
 	}
 	target, attempts := r.server(change.Member), r.operations[:0:0]
+	// In a run without faults, the earlier attempts count too.
 	if !r.hasFault {
 		attempts = slices.DeleteFunc(slices.Clone(r.operations), func(op *operation) bool { return op.Kind != change.Kind || op.Member != change.Member })
 	}
@@ -101,6 +103,8 @@ func (r *recovery) awaitChange() bool {
 			return !slices.ContainsFunc(attempts, func(op *operation) bool { return op.answer == nil && op.Lasts > 0 })
 		})
 	}
+	// An answer at the deadline is the adapter's timeout. Its clock may run fast, so there is a
+	// margin.
 	hasTimedOut := func(op *operation) bool {
 		return op.answer == nil || op.answeredAt-milliseconds(op.At) >= 0.99*milliseconds(r.timeoutOf(op.item))*(1-r.ClockDrift)
 	}
@@ -116,6 +120,7 @@ func (r *recovery) awaitChange() bool {
 	isInside := func() bool {
 		return target.isUp() && target.life.appliedProbe || r.hasShownProbe(target, protocol.Local)
 	}
+	// The change has shown its effect if an added server gets the write, or a removed one does not.
 	if r.persist(changeTimeout*r.unit, r.probe, isInside, nil) == (change.Kind == protocol.Add) {
 		return true
 	}

@@ -80,6 +80,8 @@ func (p *planner) seeChange(s *server, change *protocol.Change, isNewCommit bool
 	if p.w.hasDecoded {
 		return
 	}
+	// Without decoded messages, a vote for another server or a follower's new entries stand for a
+	// reply. The vote is a JSON number, and an empty Role means that the role has not changed.
 	if id, isID := change.Vote.(float64); isID && int(id) != s.id && change.Role == "" {
 		p.AfterReply(steering.Reply{Sender: p.index(p.w.server(int(id))), Receiver: p.index(s), IsVote: true, IsAccepted: true})
 	}
@@ -92,6 +94,8 @@ func (p *planner) seeAcceptance(s *server) {
 	p.AfterReply(steering.Reply{Sender: p.index(p.leader), Receiver: p.index(s), HasEntries: true, IsAccepted: true})
 }
 
+// seeApplication takes the first application of a value for its commit, if no commit index is
+// shown.
 func (p *planner) seeApplication(s *server, values string) {
 	if p != nil && !p.w.showsCommit && !p.wasApplied[values] {
 		p.wasApplied[values] = true
@@ -148,6 +152,7 @@ func (p *planner) seePacket(packet network.Packet) {
 	case p.w.hasDecoded || !from.isUp() || from.life.role != "":
 	case endsSilence && p.stands(from):
 		p.w.after(p.electionTime(), func() { p.afterElection(from) })
+	// A packet to a leader at which clients wait may acknowledge their entries.
 	case to == p.leader && to.isUp() && p.w.openCalls(to) > 0 && p.Chance(0.3):
 		p.seeAcceptance(from)
 	}

@@ -48,6 +48,7 @@ func asJSON(value any) string {
 func milliseconds(duration time.Duration) float64 { return float64(duration.Microseconds()) / 1000 }
 
 // note writes a value that is a JSON object with at least one field.
+// The value is encoded only when it is written, so a held item shows its final length.
 func note(kind string, value any) {
 	head := fmt.Sprintf(`{"line":%d,"t":%.3f,`, steering.Lines(), milliseconds(now()))
 	write := func() { steering.Note(kind, head+asJSON(value)[1:]) }
@@ -96,6 +97,7 @@ func noteEvent(what meaning, fields object, format string, values ...any) {
 	note("event", fields)
 }
 
+// noteCondition records, once, that the run has had something such as a restart or a lost write.
 func (w *world) noteCondition(name string) {
 	if !w.conditions[name] {
 		w.conditions[name] = true

@@ -1,6 +1,7 @@
 // This file has scripted beginnings for random runs: sequences that random calls and faults rarely
 // produce, such as an election that a minority does not hear of. The planner (planner.go) calls open,
-// which draws some of them, and then goes on at random.
+// which draws some of them, and then goes on at random. A cut stops the packets from its first server
+// to the others. w.unit is the election timeout, in which timeoutsBetween draws durations.
 
 package main
 
@@ -16,6 +17,7 @@ func (p *planner) open() {
 		p.crashAmidPauses()
 	}
 	p.aimAtWindows()
+	// The adapter's further calls, as of an operator, may take a snapshot after only a few entries.
 	if p.leader.offers(protocol.Call) && p.hasCalls && p.Chance(0.4) {
 		p.leaveBehind(8)
 	} else if p.w.mayTakeSnapshots() && p.Chance(0.2) { // the Raft may take them by itself
@@ -63,6 +65,7 @@ func (p *planner) hideElection() {
 	rivals := without(followers, s)
 	w.runFor(p.electionTime()) // the logs are equal by then
 	p.inject(atOnce, item{Kind: cut, Servers: append(ids(s), ids(rivals[:(len(rivals)+1)/2]...)...), IsMutual: true, Lasts: p.timeoutsBetween(2.3, 2.6)})
+	// The follower misses its leader until it stands for election.
 	silence, began := p.inject(atOnce, item{Kind: cut, Servers: ids(leader, s), Lasts: p.timeoutsBetween(1.1, 1.2)}), now()
 	for p.stoodAt[s] < began && now() < began+w.unit {
 		w.runFor(p.electionTime() / 10)
@@ -139,6 +142,7 @@ func (p *planner) leaveBehind(entries int) {
 	}
 	p.writeBurst(6, w.unit/20)
 	w.runFor(w.unit / 5)
+	// The entries come in bursts, since only mostOpenCalls may wait at the leader.
 	burst := min(entries/2, mostOpenCalls)
 	gap := w.unit / 5
 	if entries > 2*burst {

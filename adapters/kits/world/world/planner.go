@@ -54,6 +54,7 @@ func (w *world) plan() {
 	p.findLeader()
 	isStarting := func(s *server) bool { return s.isMember() && !s.isReady() }
 	haveAllStarted := func() bool { return len(w.those(isStarting)) == 0 }
+	// Faults may come before the first commit only if no plan of the run needs a working cluster.
 	needsCommit := !p.beginsEarly || p.hasComeback || p.longLog > 0 || w.seed&isUpgrade != 0 || w.HasSetUp
 	if !w.await(w.patience(), haveAllStarted) || needsCommit && !p.warmUp() {
 		w.wasTooSlow = true
@@ -63,6 +64,8 @@ func (w *world) plan() {
 		p.rollUpgrade()
 	}
 	p.skewClocks()
+	// A control (controls.go) or a scene (scenes.go) is a script. The other cases are the kinds of
+	// random runs, as features.go has drawn them. Without phases, a run has only clients.
 	switch {
 	case control() == longValue:
 		if w.mayPad() {
@@ -109,6 +112,7 @@ func (p *planner) warmUp() bool {
 	w, pause := p.w, p.w.unit/2
 	// Without these parts, a commit shows only when the planner asks for it.
 	seesCommits := func() bool { return w.has[protocol.Write] || w.has[protocol.Applied] || w.showsCommit }
+	// If no commit can show, packets and three election timeouts (w.unit) must do.
 	isWorking := func() bool { return w.hasCommitted || !seesCommits() && len(p.lastPacket) > 0 && now() > 3*w.unit }
 	for end := now() + w.patience(); now() < end; pause = pause * 5 / 4 {
 		if w.await(pause, isWorking) {
@@ -173,6 +177,8 @@ func (p *planner) drawWeather(rates steering.MessageFaults, lasts time.Duration)
 	if p.hasDelays && rates != (steering.MessageFaults{}) {
 		p.inject(atOnce, item{Kind: delays, Lasts: lasts, Delays: &rates})
 	}
+	// At a point where a goroutine can be preempted, it sleeps with the chance sleep, for up to
+	// longest.
 	if p.hasPauses && p.Chance(0.7) {
 		sleep, longest := p.Pick(0.005, 0.02, 0.1), p.timeoutsBetween(0.01, p.Pick(0.03, 0.1, 0.5))
 		if p.Chance(0.3) { // a few goroutines miss whole elections
@@ -232,6 +238,7 @@ func (p *planner) injectAnyFault() {
 	}
 	other := p.anyOf(p.w.those(func(other *server) bool { return other != s }))
 	switch choice := p.Intn(7); {
+	// The cut is from s to one server or to all. One to a single server may be mutual, or reversed.
 	case choice == 0 && p.hasCuts && other != nil:
 		targets := ids(other)
 		if p.Chance(0.4) {
@@ -328,6 +335,7 @@ func (p *planner) drawFrom(servers []*server, count int) (drawn, rest []*server)
 	return drawn, servers
 }
 
+// IsUp, Restart and Isolate serve the nemesis, which knows servers by their indexes.
 func (p *planner) IsUp(index int) bool { return p.w.servers[index].isUp() }
 
 func (p *planner) Restart(index int, downtime time.Duration) {

@@ -53,6 +53,8 @@ func (w *world) isTooSmallFor(key string) bool {
 // goals returns the list, with the reasons that this run knows for each gap.
 func (w *world) goals() []goal {
 	var goals []goal
+	// add appends a goal. why and how are the reason and the remedy if it is missed. A goal without
+	// keys is always missed.
 	add := func(what, why string, how *advice, keys ...string) {
 		if len(keys) > 0 && w.isTooSmallFor(keys[0]) { // its item may have been made, without an effect
 			why = ifElse(len(w.Members) == 1, "the cluster has one server", "two servers cannot do without one")
@@ -61,6 +63,7 @@ func (w *world) goals() []goal {
 		}
 		goals = append(goals, goal{keys, omission{What: what, Why: why, Advice: how}})
 	}
+	// switchable is add for a fault that the adapter can switch off.
 	switchable := func(what string, fault protocol.Faults, allow *advice, keys ...string) {
 		if !w.allows(fault) {
 			add(what, "the adapter switches them off", allow)

@@ -1,6 +1,11 @@
 // This file looks for lost writes at the end of a run. After the faults have ended and the cluster has
 // recovered (recovery.go), clients read back each key that has an acknowledged write, and the servers'
 // state machines are compared with each other.
+//
+// A probe is a write to a key of its own, which shows that the cluster works. persist repeats an
+// attempt until its goal holds or a generous time is up, and stall then reports the lack of progress.
+// The adapter may offer a linearizable Read, a Local read of one server's state machine, and ReadAll
+// for all its values. Each check returns whether the run can go on.
 
 package main
 
@@ -40,6 +45,7 @@ func (r *recovery) readBack() bool {
 		for _, s := range r.targets(round) {
 			for _, key := range unread() {
 				if s.offers(protocol.Read) {
+					// While a minority is still kept away, the run is not at its end.
 					r.ask(s, item{Kind: protocol.Read, Key: key}).isFinal = len(r.lasting) == 0
 				}
 			}
@@ -88,6 +94,7 @@ func (r *recovery) readAgain() bool {
 		if attempt == attempts {
 			break
 		}
+		// Find a server that reads with the help of writes, and then try it again without them.
 		if !r.persist(r.patience(), func(round int) { r.probe(round); readAt(r.targets(round)...) }, hasRead, nil) {
 			r.stall("no-read", r.those((*server).isUp), "the cluster commits, but answers no more reads%s", r.lastErrors(protocol.Read))
 			return false
@@ -120,6 +127,7 @@ func (r *recovery) compareMachines() bool {
 			}
 		}
 	}
+	// The reads are ordered by key, so it is enough to compare neighbours.
 	difference := func() (a, b *operation) {
 		for i, read := range reads[min(1, len(reads)):] {
 			if last := reads[i]; last.Key == read.Key && last.answer != nil && read.answer != nil && last.answer.Value != read.answer.Value {
@@ -135,6 +143,7 @@ func (r *recovery) compareMachines() bool {
 	readAll(0)
 	if r.persist(r.patience(), readAll, areEqual, nil) {
 		// Each member has applied a probe, and so all that was acknowledged before this phase.
+		// So one local read of each key joins the history, as if it had begun with this phase.
 		for i, read := range reads {
 			read.invoked, read.isFinal = r.firstMoment, r.has[protocol.Write] && (i == 0 || read.Key != reads[i-1].Key)
 		}
@@ -184,6 +193,7 @@ func (r *recovery) readAll() bool {
 			r.stall("behind", []*server{s}, "the cluster commits, but the state machine of server %d shows no new write%s", s.id, r.lastErrors(protocol.ReadAll))
 			return false
 		}
+		// Without faults, that is a mistake of the adapter, and no loss.
 		if isIncomplete(s) && !r.hasInjected && !r.conditions[largeCommand] && r.hasOneValueForEachKey(held[s.id]) {
 			r.refuseWith(refusal{Problem: "a read of all values returns only the last one of each key", Advice: advise("use-local-read")})
 		}

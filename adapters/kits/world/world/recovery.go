@@ -45,6 +45,8 @@ type recovery struct {
 // A leader may repair a long log by one entry for each heartbeat, first backwards and then forwards.
 func (w *world) patience() time.Duration { return cmp.Or(w.shortPatience, w.fullPatience()) }
 
+// fullPatience is at least 100 election timeouts (w.unit), plus one for each write of a long log,
+// plus the time for which the faults may still hold the cluster up.
 func (w *world) fullPatience() time.Duration {
 	return max(100*w.unit, 150*time.Second) + time.Duration(w.loaded)*w.unit + w.aftermath
 }
@@ -73,6 +75,7 @@ func (w *world) awaitRecovery() {
 // recovery.
 func (r *recovery) await(patience time.Duration, holds func() bool) bool {
 	return r.world.await(patience, func() bool {
+		// In a long wait, record the executed code of only the last steps.
 		if r.spectra != nil && now()-r.began > 10*r.unit {
 			r.spectra.keepsLast = true
 		}
@@ -85,6 +88,7 @@ func (r *recovery) await(patience time.Duration, holds func() bool) bool {
 }
 
 // mustRun reports whether the cluster counts on a server.
+// It does not if the server has exited for good, or a lasting fault keeps it away.
 func (s *server) mustRun() bool { return s.isMember() && s.lastExit == nil && s.loss == "" }
 
 func (r *recovery) awaitStarts() {
@@ -93,6 +97,7 @@ func (r *recovery) awaitStarts() {
 		return
 	}
 	late := r.those(isLate)
+	// Without a fault, or if no server has ever started, the adapter is at fault.
 	if !r.hasInjected || len(r.has) == 0 {
 		problem := fmt.Sprintf("the start of %s has not ended after %v", serverNames(ids(late...)), r.patience())
 		r.refuseWith(refusal{Problem: problem, Advice: advise("finish-start"), Details: blockedStart(late[0])})
@@ -106,6 +111,8 @@ func (r *recovery) rest() bool {
 	r.runFor(r.unit / 2)
 	began := now()
 	leaders := r.those(func(s *server) bool { return s.isUp() && s.life.role == protocol.Leader })
+	// standing returns the servers that have been candidates or pre-candidates all this time. With
+	// tornCommit, the last sample of the state was dropped, so the role may be outdated.
 	standing := func() []*server {
 		return r.those(func(s *server) bool {
 			return s.mustRun() && s.isUp() && strings.HasSuffix(s.life.role, protocol.Candidate) && s.life.roleSince <= began && s.life.tornCommit == nil
@@ -206,6 +213,7 @@ func (r *recovery) ask(s *server, it item) *operation {
 	return r.call(&it)
 }
 
+// probe writes a new value to probeKey, and reads that key wherever a read can show the commit.
 func (r *recovery) probe(round int) {
 	for _, s := range r.targets(round) {
 		it := item{Kind: protocol.Write, Key: probeKey, Value: protocol.Value(r.firstProbe + len(r.probes))}
@@ -238,6 +246,7 @@ func (r *recovery) isCommitted() bool {
 	if r.has[protocol.Write] {
 		return r.hasShownProbe(nil, protocol.Write)
 	}
+	// If the adapter shows nothing but a commit index, its growth must do.
 	if r.showsCommit && !r.showsLogValues && !r.showsApplied && r.highestCommit > r.commitBefore && len(r.probes) > 0 {
 		return true
 	}
@@ -258,6 +267,7 @@ func (r *recovery) awaitCommit() bool {
 			r.fail(s, "exit", *s.lastExit)
 		}
 	}
+	// Many applied commands, none with a client's value, point to a mistake of the adapter.
 	if !r.has[protocol.Write] && !r.showsApplied && r.emptyApplications > 10*len(r.servers) {
 		r.refuse("no command of Server.ApplyAt has a client's value, such as %q: submit Command.Value as it is, and report the decoded command", protocol.Value(1))
 	}
@@ -297,6 +307,7 @@ func (r *recovery) awaitMembers() bool {
 		case r.showsApplied:
 			return !s.life.appliedProbe
 		}
+		// The commit index of a dropped sample is the newer one.
 		return r.showsCommit && *cmp.Or(s.life.tornCommit, &s.life.commit) < commit
 	}
 	haveCaughtUp := func() bool { return len(r.those(isBehind)) == 0 }

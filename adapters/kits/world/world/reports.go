@@ -23,8 +23,9 @@ type view struct {
 	// tornCommit is the commit index in a sample that was dropped, unless a whole one has followed.
 	tornCommit *int64
 	tornSince  time.Duration
-	first      int64
-	log        []protocol.Entry
+	// first is the index of log[0].
+	first int64
+	log   []protocol.Entry
 	// appliedProbe and committedProbe tell that it has got as far as a write of the fault-free phase.
 	appliedProbe, committedProbe bool
 	// applications counts the applied commands of clients, and hasRestored is set by a snapshot.
@@ -99,6 +100,8 @@ func (w *world) started(s *server, started *protocol.Started) {
 }
 
 // changed notes the parts of a state that have changed. A log of null is not known.
+// In a Change, nil or "" means "as before". The log keeps its entries from First up to From, and
+// Add follows them.
 func (w *world) changed(s *server, change *protocol.Change) {
 	l, fields := s.life, object{"server": s.id, "life": s.lives}
 	w.warnOfLongLock(l)
@@ -144,6 +147,7 @@ func (w *world) changed(s *server, change *protocol.Change) {
 			w.candidatesFollow = true
 		}
 		fields["commit"], l.commit = *change.Commit, *change.Commit
+		// The first commit index that is ever shown is only a starting point, and no new commit.
 		w.commitsFromZero = w.commitsFromZero || !w.showsCommit && l.commit == 0
 		isNewCommit = w.showsCommit && l.commit > w.highestCommit
 		if isNewCommit || !w.showsCommit {
@@ -153,6 +157,9 @@ func (w *world) changed(s *server, change *protocol.Change) {
 	}
 	note("state", fields)
 	w.hasEntryAtZero = w.hasEntryAtZero || l.first == 0 && len(l.log) > 0 && l.log[0] != protocol.Entry{}
+	// Look among the committed entries for the writes that follow the faults (probes), and for
+	// values that were given to a minority. If the commit index is a count, the entry at it is not
+	// committed.
 	if (w.haveEnded || len(w.cutOff) > 0) && w.showsCommit {
 		for i, entry := range l.log[:max(0, min(int64(len(l.log)), l.commit-l.first+1))] {
 			l.committedProbe = l.committedProbe || w.hasProbe(entry.Values)
@@ -173,6 +180,7 @@ func (w *world) warnOfLongLock(l *life) {
 
 func (w *world) applied(s *server, applied *protocol.Application) {
 	fields := object{"server": s.id, "life": s.lives}
+	// The state machine has kept its state over a restart, up to this index.
 	if applied.IsResumed {
 		fields["resume"], fields["index"] = true, *applied.Index
 		note("applied", fields)
@@ -214,6 +222,8 @@ func orNull(text string) any {
 	return text
 }
 
+// hasProbe reports whether joined values include a write of the current recovery. Those have the
+// highest numbers, and values of equal length compare as their numbers do.
 func (w *world) hasProbe(values string) bool {
 	return slices.Max(strings.Split(values, ",")) >= protocol.Value(w.firstProbe)
 }
@@ -227,6 +237,7 @@ func (w *world) observeMessage(message messages.Message) {
 	if message.Kind == messages.Snapshot && !message.IsReply {
 		w.seeSnapshot(w.server(message.To))
 	}
+	// If the adapter reports no roles, AppendEntries shows a leader, and RequestVote a non-leader.
 	isNewLeader := false
 	if sender := w.server(message.From); message.Kind == messages.Append && !message.IsReply && sender.isUp() && sender.life.role == "" {
 		isNewLeader, sender.life.seemsLeader = !sender.life.seemsLeader, true

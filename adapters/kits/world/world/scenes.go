@@ -1,5 +1,6 @@
 // This file has the scenes: short, scripted runs that test what Raft promises above all. A check
-// makes each once, before its random runs. A scene only chooses items, so its schedule repeats it.
+// makes each once, before its random runs. A scene only chooses items, the faults and clients' calls
+// that make up a run's schedule, so that schedule repeats it. w.unit is the election timeout.
 
 package main
 
@@ -52,6 +53,7 @@ var scenes = []scene{
 	{servers: 3, threshold: 20, play: (*planner).delaySnapshot},
 	{servers: 3, threshold: neverCompacts, play: (*planner).loseReplies},
 	{servers: 3, threshold: 5, play: (*planner).deleteUnseen},
+	// The arguments are the sizes of the commands in bytes.
 	{servers: 3, threshold: neverCompacts, play: func(p *planner) { p.growCommands(longValueSize, 3<<10, 40<<10, 70<<10, 1100<<10) }},
 	{servers: 3, threshold: 2, play: func(p *planner) { p.growCommands(20<<10, 20<<10, 70<<10, 200<<10) }},
 	{servers: 3, threshold: 20, play: func(p *planner) { p.outliveLease(back) }},
@@ -106,6 +108,7 @@ func (p *planner) loseMinority(number int, kind string) {
 	if size == 0 {
 		return
 	}
+	// With the leader first, number selects consecutive members, and wraps around.
 	lost := slices.Concat(members, members)[number*size:][:size]
 	switch {
 	case kind == slowDisk && !w.storesState(), kind == freeze && !w.allows(protocol.LongPauses):
@@ -231,6 +234,8 @@ func (p *planner) withhold(s *server, absence time.Duration) {
 func (p *planner) awaitNoAnswer(frozen []*server) {
 	w := p.w
 	for round := range 8 {
+		// In the third round, the others lose their connections to a frozen server, and must dial
+		// again.
 		for _, s := range w.those(func(s *server) bool { return round == 2 && s.loss == "" && w.allows(protocol.Resets) }) {
 			p.stage(item{Kind: reset, Servers: ids(s, frozen[0])})
 		}

@@ -70,8 +70,9 @@ type item struct {
 	Key    string `json:"key,omitempty"`
 	Value  string `json:"value,omitempty"`
 	Member int    `json:"member,omitempty"`
-	First  int    `json:"first,omitempty"`
-	Count  int    `json:"count,omitempty"`
+	// First and Count are the numbers of the values that a load writes; see load.go.
+	First int `json:"first,omitempty"`
+	Count int `json:"count,omitempty"`
 	// Size, unless 0, is the length of Value with its padding. Expected is for a compare-and-set.
 	Size     int    `json:"size,omitempty"`
 	Expected string `json:"expected,omitempty"`
@@ -137,7 +138,10 @@ func (w *world) schedule(it *item) {
 			return
 		}
 		w.findStores()
+		// While a run is shortened, an item may move to the server that leads by now; see loose.go.
 		circumstances := w.takeAim(it)
+		// Each prepare function returns the item in words, and its effect, or nil if it can have
+		// none.
 		var do func()
 		if slices.ContainsFunc(it.Servers, func(id int) bool { return w.server(id) == nil }) {
 			it.Text = "the cluster has no " + serverNames(it.Servers)
@@ -155,6 +159,7 @@ func (w *world) schedule(it *item) {
 		note("aim", circumstances)
 		if do != nil {
 			_, isCall := callTexts[it.Kind]
+			// An operator's call sets only hasInjected, and a client's command neither of the two.
 			w.hasInjected = w.hasInjected || !slices.Contains(commands, it.Kind)
 			w.hasFault = w.hasFault || !isCall && it.Kind != load
 			w.reach(it.Kind)
@@ -178,6 +183,7 @@ func (w *world) replay(path string) {
 		w.refuse("cannot read the schedule: %v", err)
 	}
 	w.shortPatience = schedule.Patience * w.unit
+	// shift is how much later than recorded the items come, since an earlier one has had to wait.
 	var previous, shift time.Duration
 	for index, text := range schedule.Items {
 		var it item

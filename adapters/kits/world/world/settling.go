@@ -24,6 +24,7 @@ type mark struct {
 }
 
 type settling struct {
+	// holds has the periods in which a fault may have held a server up.
 	holds []period // in the order of their beginnings
 	marks []mark
 }
@@ -50,6 +51,7 @@ func (s *settling) addHold(it *item) {
 func (w *world) settledTime() time.Duration {
 	needed := w.unit / 2
 	from := now() - needed
+	// A hold that reaches into the time moves it to before that hold.
 	for _, hold := range slices.Backward(w.holds) {
 		if hold.to >= from {
 			from = min(from, hold.from-needed)

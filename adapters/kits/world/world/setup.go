@@ -23,10 +23,12 @@ type setUp struct {
 
 // setUpCluster makes the step at the first member, if the adapter has one. No fault comes meanwhile.
 func (w *world) setUpCluster() {
+	// In a rolling upgrade, the servers start on an older version of the program, the base.
 	startsOnBase := w.IsProgram && w.seed&isUpgrade != 0 // only its servers tell whether that has the step
 	if !w.HasSetUp && !startsOnBase {
 		return
 	}
+	// The planner, which chooses the faults, must not see the step.
 	planner, first := w.planner, w.servers[0]
 	w.planner, w.setUp = nil, setUp{isSettingUp: true}
 	// A server may refuse to run until it has been joined.

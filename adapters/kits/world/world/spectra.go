@@ -16,6 +16,7 @@ import (
 
 // spectra has a byte for each block of the Raft's code, which a server sets when it executes the block.
 type spectra struct {
+	// none is all zeros, for a quick comparison.
 	hits, none []byte
 	// keepsLast is set during a long wait, of which only the last steps are noted. They are in last.
 	keepsLast bool
@@ -86,6 +87,8 @@ func (s *spectra) flush() {
 	s.last = nil
 }
 
+// Calls on files also help to find the faulty lines, so each that package disk reports is noted
+// with its stack. The report has four parts between null bytes.
 func init() {
 	disk.OnCall = func(server string, report []byte) {
 		parts := strings.SplitN(string(report), "\x00", 4)

@@ -36,6 +36,7 @@ func newTraffic() traffic { return traffic{now(), map[route]int{}, map[route]int
 func (w *world) countPacket(packet network.Packet) {
 	w.work().packets++
 	activity.add(route{packet.From, packet.To}, mostSteps/mostPackets)
+	// Routes are counted only during the recovery.
 	if w.traffic.packets == nil {
 		return
 	}
@@ -61,12 +62,15 @@ func (r *recovery) retrying(stalled []*server) (sender, receiver *server) {
 	members := r.those((*server).mustRun)
 	for _, sender := range r.those((*server).isReady) {
 		// The exchanges with a server that is not stalled show what heartbeats amount to.
+		// least is the number of exchanges that count as retries: also one for every two round
+		// trips.
 		least := max(futileExchanges+4*r.loaded, int(lasted/(2*r.scaled(usualRoundTrip))))
 		for _, s := range members {
 			if !slices.Contains(stalled, s) {
 				least = max(least, 2*r.traffic.exchanges(sender, s))
 			}
 		}
+		// After a failed dial, either side may be in a back-off.
 		isRetried := func(s *server) bool {
 			return s.isReady() && r.traffic.exchanges(sender, s) >= least &&
 				!r.network.HasFailedToDial(sender.id, s.id) && !r.network.HasFailedToDial(s.id, sender.id)
@@ -85,6 +89,7 @@ func (r *recovery) retrying(stalled []*server) (sender, receiver *server) {
 func (r *recovery) silentRoute(stalled []*server) string {
 	members := r.those(func(s *server) bool { return s.mustRun() && s.isReady() })
 	for _, from := range members {
+		// A route is in use if it has had a request in the second half of the recovery.
 		isUsed := func(to *server) bool { return r.lastRequest[route{from.id, to.id}] > (r.began+now())/2 }
 		for _, to := range members {
 			last, wasUsed := r.lastRequest[route{from.id, to.id}]

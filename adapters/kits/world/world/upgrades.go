@@ -69,6 +69,7 @@ func (p *planner) rollUpgrade() {
 	if p.leader.offers(protocol.Call) {
 		p.callAny(p.leader)
 	}
+	// calm is the number of servers that are upgraded before the faults begin.
 	rest, calm := slices.Clone(w.servers), 1+p.Intn(len(w.servers))
 	for position := range w.servers {
 		s := p.anyOf(rest)
@@ -79,6 +80,8 @@ func (p *planner) rollUpgrade() {
 			continue
 		}
 		p.stage(it)
+		// Depose the leader, so that the other version may lead. Durations are in election
+		// timeouts.
 		if work(); len(rest) > 0 && p.Chance(0.7) {
 			p.stage(item{Kind: partition, Servers: ids(p.leader), Lasts: p.timeoutsBetween(1.2, 1.5)})
 			work()

@@ -38,6 +38,7 @@ var urgency = [...]float64{disk.Write: 1, disk.Truncate: 3, disk.Create: 1, disk
 
 // windows has the windows that a run has passed while its disks were watched.
 type windows struct {
+	// passes counts how often each window was passed, and struck the crashes in it.
 	passes, struck      map[window]int
 	mostPasses, strikes int
 	unsynced            map[*server][]string
@@ -102,6 +103,7 @@ func (p *planner) strike(s *server, it window) {
 	p.inject(atOnce, crash)
 	switch choice := p.Intn(5); {
 	case choice == 0 || isLoaded:
+		// It gets a second crash soon after its restart; see afterStart.
 		p.wasTorn[s] = true
 	case choice == 1 && s != p.leader: // the next leader needs a bare majority, with this server
 		p.isolate(p.leader, atOnce, p.timeoutsBetween(1.2, 1.5))
@@ -119,6 +121,7 @@ func (p *planner) interruptSnapshots() {
 		return
 	}
 	var struck *server
+	// The first round only learns the steps of a plain write. The kinds below Sync change a file.
 	isLearning := true
 	p.onWatched = func(s *server, change disk.Change) {
 		step := stepVerbs[change.Kind] + formOf(change.File)
@@ -178,6 +181,8 @@ func (p *planner) crashAmidPauses() {
 			seen[change.Site] = true
 		})
 	}
+	// longest is the length of a pause, which may double up to limit. w.unit is the election
+	// timeout.
 	longest, limit, before := w.unit/3, 2*w.unit, s.lives
 	if !w.allows(protocol.LongPauses) {
 		longest, limit = w.unit/50, w.unit/50
@@ -193,6 +198,7 @@ func (p *planner) crashAmidPauses() {
 			}
 		})
 		if misses++; hasSynced {
+			// This crash does not count against the limit of the phase.
 			p.crashes, misses = p.crashes-1, 0
 			p.crash(s, atOnce, w.unit/10)
 			w.runFor(w.unit / 3)

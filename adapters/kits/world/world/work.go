@@ -1,5 +1,6 @@
 // This file limits the work of a run. Work is counted and never timed, so a seed ends at the same place
-// on every machine.
+// on every machine. A run simulates a cluster: it starts, gets faults, and must then recover. Each of
+// these phases has its own count of packets, bytes and the servers' steps of computation.
 
 package main
 
@@ -29,6 +30,7 @@ type work struct {
 }
 
 var (
+	// checker is the process of raft-ref that has started this run.
 	checker     = syscall.Getppid()
 	currentWork work
 	// overrun is the share of the limits at which the faults were ended, if they were.
@@ -101,6 +103,7 @@ func (w *world) checkWork() {
 			w.exit(1)
 		}
 	}
+	// There is no planner in a replay or in the recovery, whose limit is in limitWork.
 	if w.planner == nil || !w.isAtLimit() {
 		return
 	}

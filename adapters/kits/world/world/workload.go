@@ -25,6 +25,8 @@ func (p *planner) Propose(count int) {
 			} else if p.hasComparisons && p.w.mayUse(protocol.CompareAndSet) && p.Chance(0.3) {
 				p.compareAndSet(s, delay)
 			} else if p.largest > 0 && p.padded < 2*p.largest && p.Chance(0.15) {
+				// The size is a little below the largest, or below a half, a quarter or an eighth
+				// of it.
 				p.writeLarge(s, p.largest>>p.Intn(4)-p.Intn(p.largest/16))
 			} else {
 				p.write(s, delay)
@@ -40,7 +42,9 @@ func (p *planner) clientTargets(tries int) []*server {
 		return s.isReady() && (s.life.seemsLeader || s == p.leader && s.life.role == "" && p.w.hasCommitted)
 	}
 	targets, others := p.w.those(isLeader), p.w.those(func(s *server) bool { return s.isReady() && !isLeader(s) })
+	// Drop random ones until two are left.
 	_, targets = p.drawFrom(targets, len(targets)-2)
+	// Without a known leader or any roles, at least half of the servers are tried.
 	if knowsRoles := len(others) > 0 && others[0].life.role != ""; len(targets) > 0 || knowsRoles {
 		if tries = 0; p.Chance(0.15) {
 			tries = 1
@@ -55,6 +59,7 @@ func (p *planner) clientTargets(tries int) []*server {
 func (p *planner) call(s *server, delay time.Duration, it item) {
 	if s.offers(it.Kind) && p.w.openCalls(s) < mostOpenCalls && p.calls < mostCalls {
 		p.calls++
+		// A deadline within one round trip makes the client give up while its command is in flight.
 		if it.Servers = ids(s); p.hasDeadlines && slices.Contains(commands, it.Kind) && p.Chance(0.3) {
 			it.Lasts = p.Between(time.Microsecond, p.w.scaled(usualRoundTrip))
 		}
@@ -99,6 +104,7 @@ func (p *planner) submit(s *server, delay time.Duration, it item) {
 	if before := p.calls; p.written+1 < firstLoaded {
 		it.Value = protocol.Value(p.written + 1)
 		p.call(s, delay, it)
+		// The value is used up only if the call was made.
 		p.written += p.calls - before
 	}
 }
@@ -161,6 +167,8 @@ func (p *planner) callAny(s *server) {
 	p.w.runFor(p.w.unit / 5)
 }
 
+// callAt makes a random one of the further calls that the adapter offers, such as one for a
+// snapshot.
 func (p *planner) callAt(s *server) {
 	p.call(s, atOnce, item{Kind: protocol.Call, Key: s.life.calls[p.Intn(len(s.life.calls))]})
 }
