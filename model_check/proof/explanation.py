@@ -1,4 +1,5 @@
 """A failed proof of the rules in words: the claim, and a step that breaks it.
+
 The proof that Raft's rules imply its safety is an induction, split into *obligations* for a solver.
 One of the kind "initiation" says that an invariant holds at first, and one of the kind
 "consecution" that an *action* of a server preserves it. If one fails, as when the user leaves out a

@@ -3,6 +3,7 @@
 The *extended proof* (`spec.proof.extended`) covers asynchronous disks and membership changes. It
 splits a step into *actions*, each with hypotheses, some *constants* such as the new term, and
 formulas for the next state. Here that state is a dict from each symbol to its value or function.
+
 As in `replay`, no solver is asked. Here the actions are found from the steps of real servers. So a
 replay shows that such servers satisfy the hypotheses of the proof, and that its state follows
 theirs; or, if they break a rule, which invariant is lost.
@@ -270,7 +271,7 @@ class ExtendedReplay:
         self._store(server.state.persistent if is_done else server.durable, given)
 
     def _store(self, durable: PersistentState, given: dict[str, Any]) -> None:
-        """Make a state durable: submit it unless it is among the writes, and complete all up to it."""
+        """Make a state durable: submit it if it is new, and complete all writes up to it."""
         writes = self._writes[node := given["server"]]
         if durable not in writes:
             self._submit(durable, given)

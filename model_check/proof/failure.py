@@ -55,6 +55,7 @@ def prove_or_explain(
 
     def explained(names: Sequence[str]) -> ProofFailure:
         theory, first = owned[names[0]]
+        # The limit is in seconds. It is lower if a stored run already shows the failure.
         found = _example(theory, names, properties, 40 if run else 120, deadline)
         return ProofFailure(theory, found.obligation if found else first, found, run)
 

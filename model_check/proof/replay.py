@@ -3,6 +3,7 @@
 `spec.proof` proves Raft safe for abstract servers, whose steps are a few *actions*. Each has
 hypotheses, and *constants* such as the new term. ``raft-ref prove satisfiable`` gives this module
 the scripted run of `execution`.
+
 No solver is asked: all functions and constants have values, and quantifiers range over a few. It
 shows that the hypotheses do not contradict each other on the way to a commit, a snapshot and a
 read.

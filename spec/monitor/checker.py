@@ -115,6 +115,8 @@ class RuleChecker:
             if rule is rejoin and may_ignore_old_leader(step, self.features):
                 continue
             verdict = rule.check(step, self.unobserved, self.reported, self.incomplete)
+            # The server does not show the entries in its snapshot. So report only what is wrong
+            # without them.
             if verdict and rule.id in _DECIDABLE_PART and DISCARDED in self.unobserved:
                 part = _DECIDABLE_PART[rule.id](step)
                 verdict = rule.check(part, self.unobserved) or NotDecidable((DISCARDED,))
@@ -131,6 +133,8 @@ class RuleChecker:
     def verdicts(self, step: ObservedStep) -> Iterator[tuple[Rule, Mismatch | NotDecidable]]:
         """The rules that a step breaks, and those that cannot be decided, in their order."""
         steps = (step,) if _is_plainly_single(step) else tuple(atomic_steps(step))
+        # Aspects are words such as "log" or "sends_PreVote", by which most rules are skipped. A
+        # promise is checked with the rule of its deviation, so a broken one needs those rules.
         aspects = aspects_of(steps)
         is_broken = self._promises and self._breaks_a_promise(steps, aspects)
         promised = self._promised if is_broken else _NO_RULES
@@ -138,6 +142,7 @@ class RuleChecker:
             self.features, self.ignored, aspects, self.unobserved, promised
         ):
             for part in steps:
+                # For a plain rule (see `_concerned`), a predicate that finds nothing settles it.
                 if not is_plain or rule.predicate(part):
                     if (verdict := self._verdict(rule, steps)) is not None:
                         yield rule, verdict
@@ -266,11 +271,16 @@ def atomic_steps(step: ObservedStep) -> Iterator[ObservedStep]:
         evidence = replace(elected.evidence, reads=step.before.evidence.reads)
         elected = replace(elected, evidence=evidence)
     yield replace(step, after=elected, outputs=())
+    # The second part needs an event. An empty request allows a leader to append, and brings no
+    # evidence.
     yield from atomic_steps(replace(step, before=elected, event=ClientRequest("")))
 
 
 def _apart_from_fetches(step: ObservedStep) -> tuple[ObservedStep, ...]:
-    """The parts of a step that sends fetches which were due, and then enters a new term."""
+    """The parts of a step that sends fetches which were due, and then enters a new term.
+
+    A fetch is a follower's request for entries, in a Raft whose followers pull.
+    """
     if step.keeps_term:
         return ()
     before = step.before

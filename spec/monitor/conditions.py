@@ -129,6 +129,7 @@ def parse_condition(text: str, groups: tuple[str, ...]) -> StepCondition:
         raise ValueError(f"{text!r} must be two quantities around one of {' '.join(_OPERATORS)}")
     left, compared, right = words
     usable = [name for name in QUANTITIES if "." not in name or name.startswith(groups)]
+    # Evidence may stand only on the greater side of a comparison.
     for name, as_upper_bound in ((left, ">"), (right, "<")):
         if name not in usable:
             raise ValueError(f"{name!r} cannot be used here; use {', '.join(usable)}")

@@ -117,6 +117,7 @@ def _deviation(key: str, table: object) -> Deviation:
                 "before." in str(each) for each in keeps.parts
             ):
                 raise ValueError("conditions on a vote message cannot go with those on before")
+            # Conditions compare quantities (`quantities`), which are grouped by these prefixes.
             about = "sent.", "change.", *(("election.",) if rule.serves_liveness else ())
             promises = _conditions(rest.get("promises", []), ("after", *about))
             if not all(any(it in str(each) for it in about) for each in promises.parts):
@@ -129,6 +130,7 @@ def _deviation(key: str, table: object) -> Deviation:
 def _readable_by(rule: Rule) -> tuple[str, ...]:
     """The groups of quantities that the most general server varies where it checks ``rule``."""
     if rule.serves_liveness:
+        # The empty prefix allows every quantity.
         return ("",)
     if "outputs" in rule.observes:
         return "after", "sent"

@@ -36,6 +36,7 @@ def is_exempt(rule: Rule, step: ObservedStep) -> bool:
         return True
     if rule is vote_requested and _returns_to_earlier_term(step):
         return True
+    # With a sound disk, only a server that has shut down is exempt, and only from liveness.
     if not storage_of(after).is_faulty:
         return rule.serves_liveness and isinstance(after.role, ShutDown)
     if rule.serves_liveness:

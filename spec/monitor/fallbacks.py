@@ -6,7 +6,8 @@ deviation that a check enables automatically. It *clears* a run if that run then
 A check begins with the rules of the paper, or with the user's profile. If a run breaks a rule in a
 way that a built-in deviation tolerates, the check adds that deviation and begins again. None is
 enabled from the start: it would hide bugs of other implementations, and a server that follows the
-paper need not meet its side conditions.
+paper need not meet its side conditions, which the code calls *promises*. Deviations that concern
+safety may be combined only if they were *explored* together: a search found no violation with them.
 """
 
 from __future__ import annotations
@@ -109,6 +110,7 @@ def clearing(start: Profile, fallbacks: Fallbacks, runs: Sequence[ViolatingRun])
         may_clear = name in RULES_BY_ID or profile.weakened & {name, *causes}
         return bool(may_clear) and is_cleared_by(profile)
 
+    # A depth-first search: yield the supersets of ``added`` that clear each run ``left``.
     def extensions(added: _Added, left: Sequence[ViolatingRun], *, whole: bool) -> Iterator[_Added]:
         if not left:
             yield added

@@ -10,6 +10,9 @@ Election Safety, whatever is tolerated. The built-in profiles are in ``spec/prof
 
 A deviation that is safe among fixed members need not be safe when they change. So a profile names
 its variant of membership, is explored with it, and is refused for servers of any other.
+
+A deviation *keeps* some conditions on the steps that it tolerates. It may also have *promises*,
+side conditions that every step must meet for it to be safe.
 """
 
 from __future__ import annotations
@@ -40,10 +43,12 @@ PROFILE_KEYS = "departure", "membership", "includes", "strict"
 PROJECT_TABLE = "conform"
 """The table of a project's settings, which may share a file with a profile."""
 
+# By `Quantity.needs`: a quantity, and the promise without which a deviation may not read it.
 _PROMISE_BY_NEED = {
     "late_applying": ("read.reflects_applied", "sent.read_is_of_leader"),
     "read_commits": ("commit.read_index", "sent.read_index_is_committed"),
 }
+# By rule: the property of the cluster that says the same.
 _RESTATED = {"VOTE-ONCE": "VoteOncePerTerm", "REDIRECT-LEADER": "ClientRedirection"}
 REPLACING = {
     "VoteOncePerTerm": "RESTART-VOTE and the weakened VOTE-ONCE",
@@ -134,6 +139,8 @@ class Profile:
             if is_checked and (broken := each.broken_promise(step)):
                 return broken
         for each in self.deviating_from(rule):
+            # The server hides a field that the deviation reads. If its other conditions hold, it
+            # may tolerate the step, so the rule cannot be decided.
             if hidden := each.observes & unobserved:
                 if verdict is not None and each.keeps.without(hidden)(step):
                     verdict = NotDecidable(tuple(sorted(hidden)))
@@ -234,6 +241,7 @@ def profile_named(name: str) -> Profile:
     """
     path = BUILT_IN / f"{name}.toml" if name in PROFILES else Path(name)
     if name not in PROFILES and not os.path.exists(path):  # which allows a name of any length
+        # Take the known parts off the end. What remains names a profile, or is empty.
         first, _, last = name.rpartition("+")
         if last not in _BY_NAME:
             raise ProfileError(
@@ -251,6 +259,7 @@ def profile_named(name: str) -> Profile:
         )
     profile = PROFILES.get(name) or read_profile(path)
     with suppress(OSError, InputError):
+        # An exploration writes the digest of what it has explored into the lock file.
         if not profile.safety_deviations or profile.digest in read_text(lock_of(path)):
             return profile
     command = f"raft-ref rules sufficient --departure {shlex.quote(str(path))}"
@@ -276,6 +285,8 @@ def extended(profile: Profile, added: Iterable[Deviation]) -> Profile | None:
     wider = replace(profile, name=name, deviations=deviations, borrowed=promises)
     if not (borrowed or any(each.concerns_safety for each in new)):
         return wider
+    # Deviations that concern safety must have been explored together: as exactly one built-in
+    # profile, or else as a part of some.
     for each in PROFILES.values() if profile == PAPER and not borrowed else ():
         if {*each.deviations} == {*new}:
             return each

@@ -4,6 +4,10 @@ A library's *profile* describes its safe deviations from the rules by conditions
 (`spec.monitor.conditions`). `QUANTITIES` is that language's vocabulary. Each has a type, the fields
 that must be observable for it, and a function that computes it from an `ObservedStep`. It may have
 several values in one step, such as one for each message sent.
+
+A function that yields nothing says that the step has no such value. ``spec/formats/deviations.md``
+defines each quantity. The *evidence* is the monitor's record of the messages that have reached the
+server. A *claim* is a committed entry that a vote message names, as in some libraries.
 """
 
 from __future__ import annotations
@@ -106,6 +110,7 @@ def _acks_answer_request(step: ObservedStep) -> Iterator[bool]:
 
 
 def _grants_are_due(step: ObservedStep) -> Iterator[bool]:
+    """For each vote sent: whether it answers a current request with an up-to-date log."""
     request = step.received(RequestVote)
     state = step.after.state
     own = state.log.last_term, state.log.last_index
@@ -123,6 +128,7 @@ def _commit_is_on_half(step: ObservedStep) -> Iterator[bool]:
 
 
 def _commit_is_on_old_quorum(step: ObservedStep) -> Iterator[bool]:
+    """Whether a quorum of the voters before a single-server change holds the committed entry."""
     after = step.after
     index = step.after.state.commit_index
     old = after.members_at(index - 1)
@@ -182,10 +188,12 @@ def _candidate_has_led(step: ObservedStep) -> Iterator[bool]:
 
 
 def _by_snapshot(step: ObservedStep) -> Iterator[bool]:
+    """Whether the server's contact with its leader rests on a snapshot alone."""
     yield bool(step.before.evidence.in_contact) and step.before.evidence.in_log_contact is False
 
 
 def _has_late_quorum(step: ObservedStep) -> Iterator[bool]:
+    """Whether it has a quorum of pre-votes, if grants for its current term count too."""
     granted = {step.after.id, *(step.before.evidence.late_pre_votes or ())}
     reply = step.received(PreVoteReply)
     if reply and reply.vote_granted and reply.term == step.before.state.current_term + 1:
@@ -202,6 +210,7 @@ def _learns_term(step: ObservedStep) -> Iterator[bool]:
     request = step.received(PreVote)
     own = step.before
     if request and own.members.is_voter(request.source) and own.members.is_voter(own.id):
+        # A PreVote proposes the term after its sender's own.
         yield step.after.state.current_term >= request.term - 1
 
 
@@ -227,6 +236,7 @@ def _has_heard_voter(step: ObservedStep) -> Iterator[bool]:
 
 def _snapshots_are_committed(step: ObservedStep) -> Iterator[bool]:
     if any(step.sent(InstallSnapshot)):
+        # Check SNAPSHOT-TRUTHFUL as if the sender were the leader.
         leader = replace(step.after, state=replace(step.after.state, role=BARE_ROLES["leader"]))
         yield snapshot_truthful.predicate(replace(step, after=leader)) is None
 
@@ -281,6 +291,7 @@ def _of_claims(
     }
 
 
+# The arguments of each are its sort, the fields that it observes, its values, and `needs`.
 QUANTITIES: Mapping[str, Quantity] = {
     **_of_state("term", "term", "current_term", lambda state: state.current_term),
     **_of_state("vote", "server", "voted_for", lambda state: state.voted_for),

@@ -43,6 +43,7 @@ def split_at_reconfiguration(step: ObservedStep) -> tuple[ObservedStep, ...]:
     has_error = storage_of(after).has_error
     if has_error and isinstance(after.role, Follower) and not step.is_restart:
         after = after.with_log(_with_sent_entries(step))
+    # It wins and steps down: the state in the middle is that of a leader.
     if (isinstance(before.role, Candidate) and step.leads_within and _leaves(step)) or (
         has_error and _wins_and_steps_down(step, after)
     ):
@@ -53,6 +54,7 @@ def split_at_reconfiguration(step: ObservedStep) -> tuple[ObservedStep, ...]:
     fails_check = isinstance(step.event, QuorumCheck) or (
         isinstance(step.event, _OTHER_TIMERS) and any(step.sent(AppendEntries))
     )
+    # A leader steps down. If it has acted before that, the first part keeps its role.
     if step.steps_down and not step.is_restart and (fails_check or has_error or _leaves(step)):
         has_acted = has_committed or any(step.applied) or any(step.sent(AppendEntries))
         has_acted |= has_error and after.log.last_index > before.log.last_index
@@ -66,10 +68,12 @@ def split_at_reconfiguration(step: ObservedStep) -> tuple[ObservedStep, ...]:
     log = after.log.truncate_from(new[0]) if new else after.log
     index = _committed_first(step, log)
     applied = tuple(each for each in step.applied if each.index <= index)
+    # It first commits by the old members, and then appends or commits by the new ones.
     if (index > before.commit_index or applied) and (new or index < after.commit_index):
         had_vote = step.before.members.is_voter
         handed = (Send(each) for each in step.sent(TimeoutNow) if had_vote(each.destination))
         return _split(step, replace(after.with_log(log), commit_index=index), (*applied, *handed))
+    # Or it first appends a configuration, and then commits by it.
     if new and has_committed:
         appended = after.with_log(after.log.truncate_from(new[0] + 1))
         return _split(step, replace(appended, commit_index=before.commit_index), ())
@@ -127,6 +131,7 @@ def _split(
     middle = unreported(middle, storage_of(step.after.state), disk)
     first = observe(step.before, step.event, middle, outputs, disk)
     late = tuple(each for each in step.outputs if each not in early)
+    # The second part needs an event. An empty request brings no evidence.
     rest = observe(first.after, ClientRequest(""), step.after.state, late, step.after.disk)
     return tuple(replace(part, released=step.released) for part in (first, rest))
 

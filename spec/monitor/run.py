@@ -95,6 +95,8 @@ class RunMonitor:
         if self._has_ticked or (step.outputs and isinstance(step.outputs[0], Ticked)):
             self._has_ticked = True
             return ()
+        # Once a server is seen to vote or acknowledge in a message of Figure 2, a message that the
+        # monitor cannot read is no longer taken for a possible vote or acknowledgement.
         if step.outputs and not self._checker.reported >= _REPORTABLE:
             self._note_reported_kinds(step.outputs)
         if isinstance(step.after, ReportedState):  # the core holds no requests
@@ -109,6 +111,7 @@ class RunMonitor:
         return tuple(broken)
 
     def _with_held(self, step: MonitoredStep) -> MonitoredStep:
+        """The step, with its request merged with earlier ones that a follower may have buffered."""
         held = self._held.get(step.node, frozenset())
         self._held[step.node] = held_after(held, step)
         if (arrival := merged_arrival(held, step)) is None:

@@ -55,6 +55,7 @@ class LogCandidates:
     def _changed(self, own: Log, chosen: NodeState, event: Event) -> Iterator[Log]:
         match event:
             case Receive(AppendEntries(prev_log_index=first, entries=entries)):
+                # Keep the log up to any index, and append any number of the entries after it.
                 for kept in range(own.snapshot_index, own.last_index + 1):
                     for end in range(max(kept - first, 0), len(entries) + 1):
                         new = entries[max(kept - first, 0) : end]
@@ -101,6 +102,7 @@ class LogCandidates:
             yield from (applied[:count] for count in range(len(applied)))
         elif self._scope.on_apply and not loads:  # a configuration may take effect later
             yield from (applied[:count] for count, each in enumerate(applied) if each.entry.members)
+        # The remaining candidates can pass only if a rule is left out.
         if applied and self._scope.snapshots and "SNAPSHOT-APPLIED" not in self._rules:
             yield ()
         if not self._rules >= _RULES_OF_APPLYING:

@@ -57,6 +57,7 @@ class AllowedMessages:
         subsumes."""
         known = after.evidence
         is_writing = after.durable != after.state.persistent
+        # Keep only the evidence that rules on messages read, so that more states share a result.
         relevant = Evidence(
             confirmed_index=known.confirmed_index,
             leader_commit=known.leader_commit if is_writing else 0,
@@ -141,6 +142,9 @@ class AllowedMessages:
     def _answered_rounds(
         self, after: MonitorState, source: NodeId, peer: NodeId
     ) -> Iterator[AppendEntriesReply]:
+        """The replies that answer a round, a numbered heartbeat for reads. They are rejections, so
+        that they acknowledge no entry.
+        """
         for number in range(1, (self._scope.rounds or 0) + 1):
             for term in self._terms("READ-ROUND", after):
                 if self._scope.may_start_election(peer, term):

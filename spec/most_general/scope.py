@@ -141,6 +141,7 @@ class Scope:
     @property
     def logs(self) -> tuple[Log, ...]:
         """All logs, with any entries in any order."""
+        # Each is a snapshot's position and members (None if they are fixed), followed by entries.
         return tuple(
             Log(entries, index, term, members)
             for index, term in (self.positions if self.snapshots else self.positions[:1])

@@ -123,6 +123,8 @@ class MostGeneralServer:
         guards = self._guards = tuple(rule for rule in guards if matters(rule, scope))
         self._candidates = LogCandidates(scope, self._rules)
         self._messages = AllowedMessages(scope, guards)
+        # ``rule.observes`` names the fields and outputs that a rule reads. ``rule.allowed_by``
+        # names the *evidence* that it reads: the monitor's record of earlier messages.
         of_states = [rule for rule in guards if rule.observes <= {*FIELDS, "contact_lost"}]
         self._of_states = of_states
         self._of_applying = [rule for rule in guards if "applied" in rule.observes]
@@ -143,6 +145,7 @@ class MostGeneralServer:
         of_votes = [rule for rule in of_states if "votes_granted" in rule.allowed_by]
         self._counts_votes_last = of_votes == [elect_quorum]
         staged = [rule for rule in of_states if not (self._counts_votes_last and rule in of_votes)]
+        # A stage tries each value of one field, and checks the rules whose last field that is.
         self._stages = [
             (with_each, [rule for rule in staged if _settled_by(rule) == number])
             for number, with_each in enumerate((self._terms, self._votes, self._roles, self._logs))
@@ -173,6 +176,8 @@ class MostGeneralServer:
         return (*self._enabled_by(before, event), *self._of_reads(before, event))
 
     def _on_arrival(self, before: MonitorState, event: Receive) -> tuple[AllowedStep, ...]:
+        # The step that only records the message. States that the server may enter from there
+        # without a message are left to a later step.
         noted = self._observe(before, event, before.state, ())
         spontaneous = self._spontaneous(noted.after)
         allowed: Iterable[NodeState]
@@ -217,6 +222,7 @@ class MostGeneralServer:
         return (*self._with_outputs([noted]), *more)
 
     def _enabled_by(self, before: MonitorState, event: Event) -> tuple[AllowedStep, ...]:
+        """The steps with a new state on a local event, such as a timeout or a client's request."""
         if isinstance(event, ExtensionEvent) and not isinstance(event, Compact | ChangeRequest):
             return ()
         steps = (self._observe(before, event, state, ()) for state in self._states(before, event))
@@ -297,6 +303,7 @@ class MostGeneralServer:
         memory = before.state.persistent
         durable = before.durable
         stored = {memory: None}
+        # A disk that has stopped may still store any mix of the old and the new fields.
         if before.disk.writes:
             votes = (durable.voted_for, memory.voted_for, None)
             terms = durable.current_term, memory.current_term

@@ -11,6 +11,9 @@ when one value includes another, and how much a message may have changed it that
 not read. To add a variable, add a field; everything else follows from its declaration.
 
 See `spec.observation.variables`, and for reads `spec.observation.extensions.reads`.
+
+A field that may be None is mostly recorded only on demand (`Evidence.recording`), and None then
+means "not recorded". A *deviation* is a library's known safe departure from a rule.
 """
 
 from __future__ import annotations

@@ -54,6 +54,8 @@ def merged_arrival(held: Held, step: Step[NodeState, ObservedEvent, O]) -> Recei
     adds_others = adds_entries and (kept < request.prev_log_index or _end(request) < log.last_index)
     if not (adds_others or _confirms_more(step, request)):
         return None
+    # Join the requests in the order of the log, up to the first gap. ``first`` and ``first_term``
+    # become the merged request's ``prev_log_index`` and ``prev_log_term``.
     first = 0
     first_term = 0
     commit = 0

@@ -4,6 +4,10 @@ Many rules depend on the past: a server may become leader only if a majority has
 monitor does not trust the server's own count. It keeps its own record of the messages that have
 arrived, the *evidence* (`evidence`). A `MonitorState` is the server's observed state with that
 record. `observed_step.observe` calls `updated_evidence` for each step.
+
+A field of the evidence that is None is not recorded, since no rule in force reads it. Some are read
+only by *deviations*, a library's known safe departures from the rules. ``effective_index`` is None
+unless configurations take effect when they are applied.
 """
 
 from __future__ import annotations
@@ -133,6 +137,7 @@ class MonitorState:
         """The server without what a crash loses, and without the evidence about that."""
         if self.disk is None or self.disk.durable == self.state.persistent:
             return self
+        # The durable log may match the one in memory, or one that a snapshot has just replaced.
         logs = filter(None, (self.state.log, self.evidence.replaced_log))
         kept = max(last_common_index(log, self.durable.log) for log in logs)
         state = after_crash(self.state, self.disk, kept)
@@ -141,6 +146,7 @@ class MonitorState:
         if evidence.lease:
             evidence = replace(evidence, lease=evidence.lease.after_crash(self.disk))
         evidence = evidence.up_to(kept)
+        # What a leader had confirmed in the term to which the server returns is valid again.
         if evidence.confirmed_earlier:
             known = (
                 it for it in evidence.confirmed_earlier if it.current_term == state.current_term
@@ -227,6 +233,7 @@ def updated_evidence(
     sent, applied = _sent_and_applied(outputs)
     if applied or is_restart or (evidence.applied_unseen and not is_same_log):
         evidence = with_applied(evidence, ApplyStep(is_restart, applied, state.log, log))
+    # The effective index cannot move if the log and the commit index stay, and it is already there.
     if (effective := evidence.effective_index) is not None and not (
         is_same_log and log.snapshot_index <= effective == state.commit_index == after.commit_index
     ):
@@ -242,6 +249,7 @@ def updated_evidence(
         evidence = changed(evidence, unread_terms=_unread_terms(unread, event, after))
     if isinstance(after.role, Leader) and before.id not in evidence.leaders:
         evidence = changed(evidence, leaders=evidence.leaders | {before.id})
+    # A crash may undo a new term or a snapshot, so keep what it would bring back.
     if before.disk is not None:
         stored = (disk or before.disk).durable.current_term
         evidence = _with_replaced_log(evidence, before, log)
@@ -256,6 +264,7 @@ def updated_evidence(
         read_step = ReadStep(before.id, members, later, state, event, after, outputs, sent)
         evidence = with_reads(evidence, read_step)
     evidence = _with_timer(evidence, state, event, after, outputs)
+    # A candidacy ends when the server leads, unless nothing of that has had any effect yet.
     stood = evidence.candidacy
     evidence = _with_arrival(evidence, before, event, after, sent)
     is_still_candidate = stood and candidacies.leads_without_effect(state, after, released)
@@ -269,6 +278,7 @@ def _with_timer(
     after: NodeState,
     outputs: tuple[Output, ...],
 ) -> Evidence:
+    """The causes for a reset of the election timer, if the server reports that timer."""
     if type(after) is NodeState or (reported := reporting_timer(after)) is None:
         return evidence
     timer = evidence.timer.updated(TimerStep(before, event, reported, outputs))
@@ -285,6 +295,7 @@ def _with_arrival(
     """The variables that messages and timers change."""
     message = event.message if isinstance(event, Receive) else None
     is_snapshot = isinstance(message, InstallSnapshot)
+    # In a Raft whose followers fetch entries, a response without effect may have been ignored.
     may_be_dropped = type(message) in _RESPONSES and not (
         sent or (after.log, after.commit_index) != (before.state.log, before.state.commit_index)
     )
@@ -309,6 +320,7 @@ def _with_arrival(
 
 
 def _deferred_commit(before: MonitorState, event: ObservedEvent, after: NodeState) -> Index:
+    """`Evidence.deferred_commit` after a step."""
     state = before.state
     deferred = before.evidence.deferred_commit or 0
     if isinstance(event, Restart):
@@ -397,6 +409,9 @@ def taken_part(event: ObservedEvent, log: Log) -> ObservedEvent:
 
 
 def _with_replaced_log(evidence: Evidence, before: MonitorState, after: Log) -> Evidence:
+    """`Evidence.replaced_log` after a step: it is set while the snapshot of the log ``after`` has
+    replaced a log that the disk still holds.
+    """
     stored = before.durable.log
     if storage_of(before.state).has_error:  # a later write may undo a failed write with effect
         logs = before.state.log, *(stage.log for stage in before.stages)

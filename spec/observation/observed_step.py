@@ -78,6 +78,7 @@ class ObservedStep:
     after: MonitorState
     outputs: tuple[Output, ...]
     released: Released | None = None
+    """The messages that were seen to leave the server. If None, that is inferred from its disk."""
 
     def received(self, kind: type[M]) -> M | None:
         """The message whose arrival is the event, if it is of this kind."""
@@ -366,12 +367,15 @@ def observe(
     do not forbid that a crash loses what was not durable.
     """
     if isinstance(event, Restart):
+        # For a server that hides its disk, or after a fault, the observer states among the outputs
+        # what the crash had to leave.
         left = acknowledged_disk(outputs) or before.disk
         crashed = replace(before, disk=left).after_crash()
         if _starts_election_by_failed_write(before, crashed.state, state):
             crashed = replace(crashed, state=replace(crashed.state, role=BARE_ROLES["candidate"]))
         if crashed.state is not before.state or (before.disk and left is not before.disk):
             before = replace(crashed, disk=before.disk and left)
+    # A server that a fault of its disk has stopped is checked in the role that it had.
     if type(role := state.role) is ShutDown and role.stopped_as is not None:
         was_down = isinstance(event, Restart) or storage_of(before.state).has_stopped
         keeps_role = was_down and _stays_candidate(before.state, state, role.stopped_as)
@@ -423,6 +427,7 @@ def _with_conflict(request: AppendEntries, before: Log, after: Log) -> Receive |
     contents do not matter, nor does the entry before it. The proof covers the request as it was
     sent, since a leader cannot send an entry that it has discarded.
     """
+    # This reply of a pulling Raft has its own conditions for removing entries.
     if isinstance(request, FetchDiverged):
         return None
     index = request.prev_log_index

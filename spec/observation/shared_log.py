@@ -102,6 +102,7 @@ class Chain:
         twice = None if once is None else once._shortcut
         if once is None or twice is None:
             return self
+        # Two shortcuts of equal length are joined into one. Otherwise the new one is a single step.
         is_even = self.last_index - once.last_index == once.last_index - twice.last_index
         return twice if is_even else self
 
@@ -149,6 +150,8 @@ class Chain:
         while one is not two:
             assert one.parent is not None
             assert two.parent is not None
+            # Prefixes of equal length have shortcuts of equal length. Take them only if they still
+            # differ, so that the last common prefix is not passed.
             if one._shortcut is two._shortcut:
                 one, two = one.parent, two.parent
             else:

@@ -61,6 +61,8 @@ def with_event(
         raise TypeError(f"{type(event).__name__} is no kind of event")
     if isinstance(event, TermlessHeartbeat) and event.source is not None:
         return changed(evidence, termless_leaders=evidence.termless_leaders | {event.source})
+    # A message that the monitor cannot read may be a vote or an acknowledgement. But one by which a
+    # server becomes a candidate was sent before it asked for votes.
     if may_bring_evidence(event) and (is_same_term or not isinstance(after.role, Candidate)):
         return changed(evidence, unknown_messages=evidence.unknown_messages | {event})
     return evidence
@@ -80,6 +82,7 @@ def _with_message(evidence: Evidence, message: Message, after: NodeState) -> Evi
         value = getattr(evidence, name)
         if (new := variable.updated(value, message, stored.log)) is not value:
             changes[name] = new
+    # In a Raft whose followers pull, a refusal may name the leader.
     if isinstance(message, FetchRefused) and message.leader is not None:
         changes["leaders"] = evidence.leaders | {message.leader}
     if evidence.highest_commit is not None and isinstance(message, AppendEntries):

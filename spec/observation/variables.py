@@ -89,6 +89,7 @@ class Acknowledged(MessageVariable[IndexMap, AppendEntriesReply]):
 
     def updated(self, value: IndexMap, message: AppendEntriesReply, log: Log) -> IndexMap:
         """With the index that the reply acknowledges, if it is higher."""
+        # Such a reply names an entry, and acknowledges it only if the leader's log has it too.
         if isinstance(message, LastEntryReply):
             return value.raised(message.source, message.acknowledged_in(log))
         if not message.success or dict(value.pairs).get(message.source, -1) >= message.match_index:
@@ -115,6 +116,7 @@ class HighestConfirmed(MessageVariable[Index, AppendEntries]):
 
     def updated(self, value: Index, message: AppendEntries, log: Log) -> Index:
         """With the index that the request names, if the log now has its entries."""
+        # In a Raft whose followers pull, this reply confirms no more than the log has of a term.
         if isinstance(message, FetchDiverged):
             message = message.limited_to(log)
         index = self._index(message)

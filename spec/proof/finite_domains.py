@@ -43,6 +43,7 @@ class FiniteDomains:
 
     def values(self, sort: Sort) -> list[Expr]:
         """All values of a sort."""
+        # Each of the three majorities lacks one server.
         counts = {"Node": 3, "Quorum": 3, "Entry": self.entries, "Message": self.messages}
         counts["Members"] = 3  # at most: they need not be distinct
         if sort == "Int":

@@ -10,6 +10,9 @@ membership changes. It yields these kinds of obligation:
   follows from its hypotheses.
 - *consecution*: an action preserves an invariant, if all invariants hold before it.
 - *property*: a property holds in every state, or of every action.
+
+Invariants are grouped in *layers*, from "election" to "read". A proof may assume only the layers
+that are listed for its own, and a single property needs only some layers to be proved.
 """
 
 from __future__ import annotations

@@ -149,6 +149,7 @@ def _invariants(state: ClusterState, ghosts: LeaseGhosts) -> dict[str, Expr]:
 
         return And(state.has_leader(term), ForAll(("Node",), is_over))
 
+    # Once a transfer was sent, the leader of its term holds no lease.
     def ends_leases(m: Expr) -> Expr:
         is_marked = And(Equal(kind(m), REQUEST_VOTE), by_transfer(m))
         return And(
@@ -156,6 +157,8 @@ def _invariants(state: ClusterState, ghosts: LeaseGhosts) -> dict[str, Expr]:
             Implies(And(state.sent(m), is_marked), has_ended(message_term(m) - 1)),
         )
 
+    # If the lease of n depends on m, then m stays in that term while no later leader exists, and is
+    # not among the electors of the first one.
     def is_protected(n: Expr, m: Expr) -> Expr:
         term = state.current_term(n)
         stays = And(Equal(state.current_term(m), term), ghosts.is_bound(m))
@@ -180,7 +183,8 @@ def _invariants(state: ClusterState, ghosts: LeaseGhosts) -> dict[str, Expr]:
         "leases-are-protected": ForAll(("Node", "Node"), is_protected),
     }
     if isinstance(state, extended_state.ExtendedClusterState):
-
+        # No log has an entry at `NO_INDEX`, so every later leader "overrules" it. The extended
+        # proof thus already records the first later leader of each term.
         def has_overruled(t: Expr) -> Expr:
             quorum = state.election_quorum(state.overruled_in(t, NO_INDEX))
             return And(
@@ -209,6 +213,7 @@ class _LeaseAction:
 
 
 def _with_ghosts(action: InductionAction) -> _LeaseAction:
+    """An action of the proof of the rules, with `lease_guards` and its effect on the ghosts."""
     step = action.step
     sent = action.step.output.message
     has_led = PRE.was_leader(SERVER, step.after.current_term)

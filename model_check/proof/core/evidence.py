@@ -3,6 +3,7 @@
 *Evidence* is the ghost variables by which the rules refer to a server's past, such as the votes
 that have arrived. `spec.proof` splits a step into small *actions*, each with formulas for the new
 evidence. `goals` needs their result for a symbolic step of the real core.
+
 Nothing here says how evidence changes. This module only says when each action is taken: as
 `spec.proof.decomposition` does, or whenever the action's side conditions hold.
 """

@@ -11,7 +11,9 @@ that F has sent by then. The goals here say:
 That request was sent after the read at F had begun. So the leader's read began later still, and
 LinearizableReads holds for both. In the proof of the rules, F drops its read, and the leader has
 one more. The second goal is proved for one unknown F and K, and so for all.
+
 The goals read ghost variables, the *evidence*, which has "last_request" only with follower reads:
+
 - ``last_request`` is the highest number of a request that the server has sent.
 - ``read_request`` is that number when a read began. ``read_given`` is the lowest index in a reply
   to a later request, if ``read_has_index``.

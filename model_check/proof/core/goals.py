@@ -1,4 +1,5 @@
 """The goals of a case, and what is assumed for them.
+
 A *case* of ``raft-ref prove core`` is all steps of the Raft core with one role and one kind of
 event, run symbolically. Its *goals* are formulas for a solver: the step obeys each rule, raises
 nothing unexpected, and keeps the *local invariant* of one server (`invariant`). Rules also read the

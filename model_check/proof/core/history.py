@@ -1,4 +1,5 @@
 """Events that lead a new server to a given state, and from there to a broken rule.
+
 When ``raft-ref prove core`` cannot prove a goal, the solver offers a state in which it fails.
 `refutation` calls this module to repeat that with the real code, on one server whose peers are
 played by `_Peers`.

@@ -2,6 +2,7 @@
 evidence. It holds in the initial state, is assumed before each step, and is proved after it.
 
 Most of it stands at the fields in `raft_ref.types`. No part is trusted.
+
 The *evidence* is ghost variables on the server's past, such as the votes that have arrived. The
 *base* of a log is the last index of its snapshot. A *round* is a numbered heartbeat, whose answers
 confirm reads. Each function returns a formula over a symbolic state, for `goals`.

@@ -7,6 +7,7 @@ the guards, and `lease_invariant` ties the server's fields to its evidence.
 
 A server is *bound* once it has answered a round, until its timer fires or its term changes. The
 evidence has "expired_round", the last round whose lease has ended, only in a case with leases.
+
 The guards apply only with ``lease_reads``. All other goals hold whenever timers fire.
 """
 

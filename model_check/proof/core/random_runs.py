@@ -3,6 +3,7 @@
 If ``raft-ref prove core`` cannot prove a goal, it tries to lead a real server to the solver's
 model. This is its fallback. The *subject* is the code under proof. The probabilities and weights
 below only steer the search.
+
 Some goals are not about one step from a state that peers can lead a server to: those of the disk,
 and of a stage. Some bugs show only after a history that `history` does not make, such as an earlier
 leadership of the same server. And some mutants cannot be interpreted at all. Here all servers run

@@ -3,6 +3,7 @@
 ``raft-ref prove core`` reports a bug only with such a run. A solver gives a state and an event for
 which the goal fails (`_candidates`). Then a new server is led to that state, and is given the event
 under the monitor of the rules (`_confirmed`). The *subject* is the code under proof.
+
 Such a run has at most 104 servers, 100,000 entries, 2,000 rounds or reads, and 270 outstanding
 writes. A bug that needs more gives the verdict ``unknown``.
 """

@@ -98,7 +98,7 @@ class Valuation:
         return self._carried[term.data, arguments]
 
     def _recur(self, function: SymFunction, is_end: int, position: int, *given: int) -> int:
-        """A loop-carried value before the iteration for ``position``, or after all if ``is_end``."""
+        """A loop-carried value before the iteration ``position``; after all if ``is_end``."""
         loop = function.recurrence
         assert loop is not None
         variables = dict(zip(loop.parameters, given, strict=True))

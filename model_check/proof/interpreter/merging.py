@@ -106,6 +106,7 @@ def _merged_parts(
 
 
 def _is_alike(one: SequencePart, other: SequencePart) -> bool:
+    """Whether two parts of sequences have the same form, so that they can be merged."""
     if isinstance(one, Single) or isinstance(other, Single):
         return type(one) is type(other)
     return (
@@ -116,6 +117,7 @@ def _is_alike(one: SequencePart, other: SequencePart) -> bool:
 
 
 def _is_same(one: SequencePart, other: SequencePart) -> bool:
+    """Whether two parts come from one origin. Equal numbers or None do not show that."""
     is_constant = one.value is None or isinstance(one.value, Sym)
     return one is other or (one.value is other.value and not is_constant and _is_alike(one, other))
 

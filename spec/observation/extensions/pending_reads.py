@@ -82,6 +82,8 @@ def with_confirmed(queue: tuple[_Q, ...], below: Round, inherited: Index | None)
             return read
         return changed(read, inherited_index=inherited, is_confirmed=read.round < below)
 
+    # Two runs of reads change: those that lack this ``inherited`` index, and those that are newly
+    # confirmed. A short queue is mapped whole by the second call.
     if len(queue) > FEW:
         queue = _mapped(
             queue, advanced, lambda it: not it.is_confirmed and it.inherited_index != inherited

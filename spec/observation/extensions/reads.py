@@ -270,6 +270,7 @@ class ReadEvidence:
         pending = without_ids(self.pending, ended)
         asked = self.asked
         if isinstance(step.after.role, Leader):
+            # A sole voter, or a leader with a lease, confirms every read at once.
             is_alone = step.members.is_quorum(frozenset({step.id}))
             below = ALL_ROUNDS if is_alone or (lease and self._holds(lease)) else self.confirmed
             pending = pending and with_confirmed(pending, below, self.inherited_index)
@@ -296,6 +297,7 @@ class ReadEvidence:
         event = step.event
         if isinstance(event, Receive):
             return self._with_message(event.message, step)
+        # A message that the monitor cannot read may have given a follower a read index.
         if may_bring_evidence(event) and not isinstance(step.after.role, Leader):
             return changed(self, pending=with_unknown(self.pending, event))
         if isinstance(event, Restart):  # a follower's reads go on, so its requests may be kept
@@ -324,6 +326,7 @@ class ReadEvidence:
         return (aged if lease else self)._counted(step.id, step.members)
 
     def _counted(self, own: NodeId, members: Members) -> ReadEvidence:
+        """The evidence with the last round that a quorum has answered. The server counts itself."""
         answered = dict(self.answered.pairs)
         last = max([self.sent, *answered.values()])
         confirmed = max(self.confirmed, members.reached_by_quorum({**answered, own: last}))
@@ -331,12 +334,14 @@ class ReadEvidence:
         return changed(self, answered=IndexMap(later), confirmed=confirmed)
 
     def _holds(self, lease: LeaseEvidence) -> bool:
+        """Whether the lease of the last confirmed round still runs."""
         return self.confirmed > max(lease.expired, self.revoked) and not lease.has_transferred
 
 
 def _without_passed(
     asked: tuple[PendingRequest, ...], follower: NodeId, replied: ReadRequestId
 ) -> tuple[PendingRequest, ...]:
+    """``asked`` with at most `MOST_PASSED` of a follower's requests before the one ``replied``."""
     own = requests_of(asked, follower)
     passed = own[: first_where(own, lambda each: each.read.id >= replied)]
     old = {*map(id, passed[:-MOST_PASSED])}

@@ -7,6 +7,9 @@ The monitor of the rules keeps these causes in a `TimerEvidence`, which
 A server may reset its timer before or after the write that a message causes. So the monitor treats
 the steps from one idle state to the next as a whole: a cause allows a reset until the server is
 idle, and only then is a required reset missing.
+
+A server may declare a *strict* timer, with the narrower causes that etcd raft has. A *fetch* is a
+follower's request for entries, in a Raft whose followers pull.
 """
 
 from __future__ import annotations
@@ -130,6 +133,7 @@ class TimerStep(NamedTuple):
             replies = (it for it in self.sent if isinstance(it, RequestVoteReply | PreVoteReply))
             if grants := [reply.vote_granted for reply in replies]:
                 return any(grants)
+            # There is no reply yet, so it may still be a grant that waits for the disk.
             is_chosen = isinstance(message, RequestVote) and after.voted_for == message.source
             return is_current and (is_chosen or after.has_pending_work)
         # A loop that awaits its calls starts its timer when they return. Only the server's own

@@ -198,6 +198,7 @@ def receive() -> ProofAction:
         And(is_append, own.log.contains(MESSAGE)),
         And(is_snapshot, own.log.accepts(included, last_included_term(MESSAGE))),
     )
+    # How far the message confirms the log, and how far it says that the log is committed.
     confirmed = If(is_append, last_new_index(MESSAGE), included)
     claimed = If(is_append, leader_commit(MESSAGE), included)
     sender = source(MESSAGE)

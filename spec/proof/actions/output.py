@@ -54,6 +54,8 @@ def commit() -> ProofAction:
     replicas = counted_replicas(step)
     replicated, quorum = replicas.constants
     leads = step.commits_as_leader
+    # The rest updates ghost variables (`spec.proof.state`). ``commit_term`` is the term in which
+    # the entries were committed: a leader's own, or the one on which the leader relies.
     learns = PRE.known_index(SERVER) < index
     is_highest = PRE.highest_commit() < index
     commit_term = If(learns, If(leads, term, PRE.leader_commit_term(term)), PRE.commit_term(SERVER))

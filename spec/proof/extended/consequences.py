@@ -45,6 +45,8 @@ from spec.proof.logic.formulas import (
 )
 from spec.proof.vocabulary import entry_term
 
+# `PRE` is any state of the cluster. In the lemmas, (t, i) and (u, j) are positions, and p and q are
+# sets of servers.
 _ZERO = expr_of(0)
 voters = PRE.leader_voters
 term_at = PRE.leader_term

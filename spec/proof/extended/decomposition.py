@@ -79,6 +79,8 @@ def substeps() -> tuple[ExtendedSubstep, ...]:
     before = _STEP.before
     keeps_term = _STEP.keeps_term
     stands = is_active(_STEP.after.role)
+    # The state after the term has changed. A server that ends as a candidate or leader enters the
+    # new term as a candidate, with its own vote.
     in_term = replace(
         before,
         current_term=_STEP.after.current_term,

@@ -22,6 +22,7 @@ from spec.proof.vocabulary import LEADER
 _STEP = ANY_EXTENDED_STEP
 _OLD = _STEP.before.log
 _NEW = _STEP.after.log
+# Two views of the step, by which formulas about a log speak of the old one or of the new one.
 _BEFORE = replace(_STEP, after=_STEP.before, members_after=_STEP.members_before)
 _AFTER = replace(_STEP, before=_STEP.after, effective_before=_STEP.effective_after)
 

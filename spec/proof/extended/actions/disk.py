@@ -138,6 +138,8 @@ def _acknowledges_safely(index: Expr) -> LemmaProof:
     known = Max(PRE.log_base(SERVER), PRE.received_leader_commit(SERVER))
     is_uncommitted = PRE.committed_index(term) < index
     is_later = term < disk.last_term
+    # An open entry is one that its leader may yet count. If the disk's log ends in a later term,
+    # that log has it. Otherwise ACK-DURABLE compares the disk with the log ``made``.
     is_open = And(holds(leader, term, index), is_uncommitted, Not(PRE.overruled(term, index)))
     is_compared = And(is_open, HAS_ASYNCHRONOUS_DISKS, disk.base < index, Not(is_later))
     is_written = And(holds_base(disk, made), index < _LEAVING.first_unwritten)

@@ -5,6 +5,10 @@ Each builds on an action of `spec.proof.actions`, for ``SERVER`` in the cluster'
 with *lemmas*: small claims that solvers prove first, and then use. An entry is *counted* once its
 own leader has committed it by a quorum, and *overruled* once a later leader is elected without it.
 The hard part is to show that no overruled entry is counted.
+
+A server has *secured* an entry if it has matched it and holds it on disk. It *backs* the entry if
+it has secured it, or if the entry was overruled without its vote. No log has an entry at
+`NO_INDEX`, so that is overruled as soon as any later leader is elected.
 """
 
 from __future__ import annotations

@@ -8,6 +8,11 @@ wins in the cluster's state ``PRE``. `election.win_election` uses them.
 
 An entry is *counted* once its own leader has committed it by a quorum, and *overruled* once a later
 leader is elected without it. "On append" and "on apply" say when a configuration takes effect.
+
+A *position* is the log of a term's leader up to an index. Its *basis* is the last entry that was
+known to be committed when its last change of the voters was appended. For the winner, `AS_OF` is
+the index whose voters are in force, `EFFECTIVE` is that index on apply, and `SETTLED` is a counted
+entry that covers all that it knows to be committed.
 """
 
 from __future__ import annotations
@@ -138,6 +143,7 @@ def _voters_are_committed() -> LemmaProof:
 
 
 def _is_needed(term: Expr, index: Expr) -> Expr:
+    """Whether the winner must have an entry: it was counted in an earlier term."""
     return And(PRE.stands(SERVER), PRE.is_counted(term, index), term < _TERM)
 
 

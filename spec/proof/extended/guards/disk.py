@@ -55,6 +55,8 @@ def ack_durable(step: ExtendedStep) -> Expr:
     made = leaving.made_in.log
     durable = step.durable.log
     log = step.after.log
+    # ``made`` is the log with which the reply was made. Its entries need not be durable if the disk
+    # has a later leader's log, or if the server has since replaced them in memory.
     is_superseded = Or(Not(holds_base(made, durable)), term < durable.last_term)
     first = first_promised(step)
     is_same = If(made.covers(first), log.has(first, made.at(first)), Not(log.covers(first)))
