@@ -52,6 +52,7 @@ def timed(words: Sequence[str]) -> TimedProcess:
     """
     with waiting_for_orphans():
         started = time.monotonic()
+        # The user and system time of the children that have ended.
         spent = sum(os.times()[2:4])
         try:
             done = subprocess.run(words, capture_output=True, check=False)  # noqa: S603 - the user's

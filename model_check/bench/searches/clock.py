@@ -48,6 +48,7 @@ class ProcessorClock:
 
 def children_seconds() -> float:
     """Return the processor time of all descendants, whether they have ended or still run."""
+    # The user and system time of the children that have ended, and then of those that run.
     seconds = sum(os.times()[2:4])
     for child in psutil.Process().children(recursive=True):
         with suppress(psutil.NoSuchProcess):

@@ -39,6 +39,7 @@ def why_owed(run: Run[Any], fault: LastingFault) -> str:
     """Return why the servers of ``run`` owe progress under ``fault``; empty if they do not."""
     healthy = fault.healthy(run.nodes)
     others = [node for node in run.nodes if node not in healthy]
+    # The faulty servers are cut off in both directions, just as if they had crashed.
     if all({(one, other), (other, one)} <= {*fault.cut} for one in healthy for other in others):
         return "any Raft must go on without a minority (§2)"
     if promised := why_promised(run.servers, fault):
