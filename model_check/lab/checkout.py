@@ -95,6 +95,7 @@ class LabCheckout:
             found = self.go_mod.parent / path[len(module[1]) + 1 :]
             if _has_go(found):
                 return found.resolve()
+        # A module that go.mod requires is Go's to fetch, even if a local directory has its name.
         required = re.findall(r"(\S+)\s+v\d", self.module_text)
         if HOST.match(path) and any(
             f"{path}/".startswith(f"{requirement}/") for requirement in required

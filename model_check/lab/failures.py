@@ -94,6 +94,7 @@ def _apply_failure(run: EndedRun) -> LabFailure | None:
     kind = "order" if "order" in run.notes else "snapshot"
     if kind not in run.notes:
         return None
+    # After the tab come the wire's lines of the previous apply and of the wrong one.
     summary, _, numbers = run.notes[kind][0].partition("\t")
     details = []
     if wire := read_and_check_wire(run.wire)[0]:

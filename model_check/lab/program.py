@@ -297,6 +297,8 @@ class _ModuleCopy:
             if (go_mod.parent / "vendor" / "modules.txt").is_file():
                 shutil.copytree(go_mod.parent / "vendor", self._root / "vendor")
             else:
+                # The copy lies elsewhere, so the relative paths of replace directives become
+                # absolute.
                 rest = re.sub(r"(?<==>)\s*(\.\S*)", lambda to: f' "{go_mod.parent / to[1]}"', rest)
         self._write("go.mod", f"module {MODULE}\n\ngo 1.{language}\n{rest}")
 

@@ -17,6 +17,9 @@ The hook's notes include ``stall`` if the servers reach no agreement, ``forgetfu
 nothing, and ``cut`` if the recording ends early. The verdict on a wire has ``findings`` (broken
 rules), ``reasons`` why it could not be checked in full, and a ``reading`` of the recognised
 messages.
+
+A *scene* is a scripted situation, such as a silent minority, in which the others must still commit.
+In *virtual* time, the clock jumps whenever all goroutines sleep.
 """
 
 from __future__ import annotations
@@ -436,6 +439,7 @@ def _inconclusive_reason_of(ended: EndedRun) -> InconclusiveReason | None:
         return InconclusiveReason(f"a run was cut short: {cause}", "run cut short")
     if "stall" not in ended.notes:
         return None
+    # The note has the time waited, a tab, and a Go list of indexes such as ``[3 3 1]``.
     waited, _, indexes = ended.notes["stall"][0].partition("\t")
     if "majority" in ended.notes:
         scene, _, servers = ended.notes["majority"][0].partition("\t")

@@ -61,6 +61,7 @@ _OF_A_RUN = re.compile(
 )
 """The other files of a run, with its logs. They repeat the history or parts of it, or have none."""
 _FIRST_EVENT = re.compile(rb'[^}]*index"?:? ?0\b')
+"""Matches a text whose first event has the index 0, and so begins a run."""
 _LINE_ENDS = (b"\n", b"\r\n", b"\r")
 _MAP = re.compile(rb":type :invoke\b")
 
@@ -111,6 +112,7 @@ class HistoryFile(InputFile):
             if length == len(chunk) and _EDN.match(chunk):
                 self.has_events = b":invoke" in chunk
                 return "edn"
+            # The format whose sign comes first in the text wins.
             first: HistoryFormat | None = None
             text = without_colours(chunk)
             end = len(text)
@@ -326,7 +328,7 @@ def _with_operations(
 ) -> LoadedHistory:
     """The history with the operations of its calls, in each reading of keys that is possible."""
     calls = history.calls
-    has_keys = independent
+    has_keys = independent  # None while the values may or may not hold keys
     is_json = history.files[0].format == "json"
     pairs = calls if independent is False else as_pairs(calls, failed, is_json=is_json)
     if independent is None and not has_named_locks(calls):
@@ -335,6 +337,7 @@ def _with_operations(
         )
     if has_keys:
         return history._replace(parts=[_lines(pairs, True)], is_independent=True)
+    # Keep both readings; `judging` requires them to agree.
     if has_keys is None and has_keys_of_one_kind(pairs):
         with suppress(InputError):
             history = history._replace(with_keys=_lines(pairs, True))
@@ -354,6 +357,7 @@ def _lines(calls: Sequence[JepsenCall], has_keys: bool) -> list[AnyOperationLine
 
 def _require_whole(file: HistoryFile) -> None:
     """Without one of its writes a correct history would be reported, so no line may be lost."""
+    # An object of another kind, a broken record within the file, or an unfinished last line.
     if file.skipped.strange:
         raise file.error("the object is no operation", PAGE, *file.skipped.strange)
     if file.skipped.fragment:

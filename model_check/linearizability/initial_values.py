@@ -121,7 +121,7 @@ class _Search:
         candidates = _candidates(part)
         if all(each.value == refuted.initial for each in candidates):
             return refuted
-        early = 2 * min(0, *(line.invoked for line in part)) - 1
+        early = 2 * min(0, *(line.invoked for line in part)) - 1  # before every operation
         writes = {_write(each, part[0], early): each for each in candidates}
 
         def last_written(order: Iterable[AnyOperationLine]) -> list[InitialValue]:
@@ -137,6 +137,7 @@ class _Search:
         if isinstance(found, UndecidedHistory):
             needed = [it for it in candidates if it.seen == wrong and it.value != refuted.initial]
             return OtherInitialValues(needed, (), is_decided=False) if needed else refuted
+        # No initial value helps. Report the same answer, unless some value gets further than that.
         if found.wrong_answer_time <= wrong:
             return refuted
         order = (operation.action.line for operation in found.found.impasse.order)

@@ -130,6 +130,7 @@ def judge_history(
         budget,
         lambda done: on_progress(f"{done:,} of {len(lines):,} operations judged"),
     )
+    # The file's last answer may be cut off. If only it is wrong, the file is at fault.
     if isinstance(found, RefutedLines) and (answers := dict(history.open_answers())):
         rest = [unanswered(each) if each.responded in answers else each for each in lines]
         if not isinstance(check_lines(rest, model.initial, budget), RefutedLines):
@@ -146,6 +147,7 @@ def judge_history(
             "read may name a key",
             "write all values as [key value], or give --no-independent for one register",
         )
+    # `with_keys` is the second reading, if the values may hold keys.
     if not history.with_keys:
         return judged
     keyed = history._replace(parts=[history.with_keys], with_keys=(), is_independent=True)

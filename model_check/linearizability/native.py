@@ -32,6 +32,7 @@ _SPELLINGS = {"read": "get", "write": "set", "put": "set", "delete": "del", "com
 
 def _is_operation(value: dict[str, Any]) -> bool:
     names = set(map(plain, value))
+    # Errs towards an operation, so that a misspelt one is an error, and is not skipped.
     if "operation" in names and not any(map(is_logger_field, value)):
         return not isinstance(value.get("operation"), dict)
     if "invoked" in names:

@@ -25,7 +25,7 @@ from model_check.linearizability.models import Model, S
 from model_check.linearizability.timeline import Timeline, TimelineEvent
 
 CLOCK_INTERVAL = 1024
-"""KeySteps of the search between two checks of the deadline."""
+"""The number of steps of the search between two checks of the deadline."""
 
 
 class SearchState(NamedTuple, Generic[S]):
@@ -52,6 +52,7 @@ class SearchState(NamedTuple, Generic[S]):
     def with_completed(self, number: int, state: S) -> SearchState[S]:
         """The search state after placing a completed operation."""
         window = self.window | 1 << (number - self.prefix)
+        # The number of consecutive set bits at the low end, by which the prefix grows.
         full = (~window & (window + 1)).bit_length() - 1
         return SearchState(self.prefix + full, window >> full, self.pending, state, state)
 

@@ -73,6 +73,7 @@ def unified(parts: list[list[Any]], *, is_typed: bool) -> list[list[AnyOperation
     if AppendLine in kinds or not is_typed:
         values = {kind for part in parts for kind in _value_types(part, kinds)}
         keys = {type(key) for part in parts for key in set(map(attrgetter("key"), part))}
+        # If numbers and texts may meet, all become texts.
         is_mixed = not values.isdisjoint((int, float)) and (str in values or AppendLine in kinds)
         if is_mixed or (TransactionLine in kinds and not is_typed) or keys >= {int, str}:
             if not is_typed:

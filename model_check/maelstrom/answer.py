@@ -3,6 +3,9 @@ history of their clients.
 
 Totals cover all runs. Findings, hints and files are those of the *shown* run, which decides the
 verdict.
+
+The *wire* is the recording of the messages. A *scene* is a scripted partition, and a *control* is
+planted damage that the checks must notice.
 """
 
 from __future__ import annotations

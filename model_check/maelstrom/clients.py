@@ -111,6 +111,8 @@ class LinKvClients:
         key = _FIRST_KEY + key
         chance = self._random.random()
         self._writes += 1
+        # 3% are a cas on a missing key, 57% a write, 30% a cas that expects the last value, and 10%
+        # a cas that expects a random one.
         if chance < 0.03:
             return {"type": "cas", "key": _UNWRITTEN, "from": value, "to": value + 1}
         if chance < 0.6 or key not in self._latest:

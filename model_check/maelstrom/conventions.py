@@ -41,6 +41,7 @@ class RunConventions:
         """By method and field, in how many requests it has a number."""
         self._counts: dict[str, int] = defaultdict(int)
         self._has_zero: set[str] = set()
+        """The methods in which some field was 0, so that their encoder omits no zeros."""
         self._leaders: set[tuple[str, int | None]] = set()
         self._notices: dict[str, set[tuple[str, int | None]]] = defaultdict(set)
         """Each method's senders, each with the term if its message was a notice, else None."""

@@ -200,6 +200,7 @@ class ReplyPairing:
             return
         link = self._links[target, line.by]
         named = link.by_id.get(_id(meaning.fields.get("in_reply_to")))
+        # A reply may also have the same type as its request, which it then names by its id.
         if meaning.is_reply or (named and named.meaning.method == meaning.method):
             yield from self._reply(line, meaning, link, named)
             return
@@ -267,6 +268,8 @@ class ReplyPairing:
             link.open = [request for request in link.open if request is not named]
         elif meaning.kind or meaning.term is not None:
             requests, is_certain = self._pair_without_id(meaning, link)
+            # A message of unknown kind that answers some other id may be no reply to these
+            # requests.
             is_certain &= bool(meaning.kind) or not meaning.fields.get("in_reply_to")
         else:
             self.dialect.others.add(meaning.method)

@@ -10,6 +10,9 @@ little, for example because no write succeeds, is inconclusive rather than a pas
 A *fault* delays, holds or loses messages to bring about a situation, such as two rival candidates.
 It counts only if that situation arises. If no fault counts in any run, the verdict is inconclusive.
 A pass also needs the damage of each of the `controls` to be noticed in some run.
+
+The *wire* is the recording of the Raft messages. A *scene* is a scripted partition that a majority
+must survive. A *milestone* is an event, such as a commit, without which a property is untested.
 """
 
 from __future__ import annotations

@@ -26,7 +26,10 @@ REACTION_SECONDS = 0.3
 """The time that a node is given to react to a message."""
 SCENES = _SILENT_MINORITY, _FIRST_READ = "a silent minority", "a read at a new leader"
 """The situations that `FaultSteering.scenes` brings about."""
+_FIRST_RIVAL_WINS = 0.7
+"""The probability that one of two rival candidates gets its requests delivered first."""
 _SPARE_SCENES = 3
+"""The further minorities that are silenced, if no scene has yet had a read at a new leader."""
 
 
 class AwaitedEvent(NamedTuple):
@@ -125,7 +128,8 @@ class FaultSteering:
         self._clients.only_reads = False
 
     def _wait(self, has_come: Callable[[], object], seconds: float | None = None) -> _Steered:
-        """Wait for a condition, by default as long as for an election; return whether it holds."""
+        """Wait for a condition, by default as long as for an election; return whether it holds. A
+        condition that is always false makes a pause of ``seconds``."""
         if seconds is None:  # messages that are not understood will never show the event
             seconds = self._election_wait if self._network.leader else MIN_ELECTION_WAIT / 2
         yield AwaitedEvent(min(self._now() + seconds, self._end), has_come)
@@ -165,6 +169,8 @@ class FaultSteering:
         # The leader comes last, so that a single election suffices. But a node that returns may
         # depose it, so further leaders are tried until a scene has had one.
         order = sorted(names, key=lambda name: name == network.leader) * 2
+        # Split the nodes into minorities. `order` has them twice, so that the last one is full,
+        # too.
         left = [order[first : first + size] for first in range(0, len(names), size)] if size else []
         for _ in range(len(left) + _SPARE_SCENES if left else 0):
             minority = left.pop(0) if left else [network.leader or names[0]]
@@ -263,6 +269,7 @@ class FaultSteering:
             return HELD if flight.target == leader and flight.meaning.is_reply else AT_ONCE
 
         network.fate = fate
+        # For up to two seconds, let all followers get entries that the leader cannot commit.
         yield from self._wait(lambda: len(offered) == len(self._names) - 1, 2)
         self.is_paused = True
         self._cut_off(leader)
@@ -286,6 +293,7 @@ class FaultSteering:
         self._cut_off(*minority)
         self.favourite = leader
         is_elected = yield from self._wait_for_new_leader()
+        # Let the new leader commit; mostly just one write, so that the stale log stays the longer.
         yield from self._wait_for_writes(self._random.choice([1, 1, 8]), 2)
         self.is_paused = True
         network.fate = lambda flight: (
@@ -330,13 +338,14 @@ class FaultSteering:
             return LOST if flight.source == leader and flight.meaning.is_of_leader else AT_ONCE
 
         def are_rivals() -> bool:
+            # Two candidates have the same term.
             return len(set(terms.values())) < len(terms)
 
         self.is_paused = True
         yield from self._wait(lambda: False, REACTION_SECONDS)
         network.fate = fate
         has_rivals = yield from self._wait(are_rivals)
-        if has_rivals and self._random.random() < 0.7:
+        if has_rivals and self._random.random() < _FIRST_RIVAL_WINS:
             first = next(iter(terms))
             network.fate = lambda flight: HELD if flight.meaning.is_request_of("vote") else AT_ONCE
             network.release(self._now(), lambda flight: flight.source == first)
@@ -348,6 +357,7 @@ class FaultSteering:
         """Reorder and lose messages at random. A link of the leader may also fail one way."""
         random = self._random
         loss = self._random.choice([0, 0.1, 0.3])
+        # The source and the target of the link that fails. Of the other messages, half are delayed.
         broken = random.sample([leader, random.choice(self._names)], 2)
 
         def fate(flight: MessageInFlight) -> float:

@@ -152,7 +152,6 @@ class TracedServer:
         checker = RuleChecker(profile, incomplete=incomplete, ignored=ignored, features=features)
         belief = (first_belief if isinstance(step.cause, Start) else belief_amid)(step, chains)
         belief = recording(belief, checker.evidence, frozenset(trace.names), claims.has_all_sends)
-
         # A majority of one may lose a term in which it has led, and lead it again.
         may_lose_terms = not claims.is_synchronous and len(trace.servers | trace.joining) == 1
         return cls(

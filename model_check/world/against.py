@@ -21,6 +21,9 @@ most 1 / `SIGNIFICANT`, whenever the test stops.
 
 The most frequent kinds are tested first. Once a test is significant, the verdict is plain, and the
 other kinds get only a few pairs. A kind whose test was cut short is neither old nor new.
+
+A finding's *signature* is its identity across runs. An *unusual condition* is a rare event, such as
+a torn write. A *limit* is a stall that the Raft does not promise to avoid.
 """
 
 from __future__ import annotations
@@ -267,6 +270,7 @@ class FrequencyComparison:
             if not self._base_hits(kind, self._of_base):
                 self._run_base([seed])
         pairs = PAIRS_AT_ONCE * len(record.seeds)
+        # First test: has the change brought the kind about? Margin 1 means "just as often".
         if not self._base_hits(kind, self._of_base):
             is_brief = record.is_known or self._has_failed
             test = self._run_test(kind, record, PairedTest(1), pairs if is_brief else MOST_PAIRS)
@@ -275,7 +279,8 @@ class FrequencyComparison:
             if not test.base and (test.evidence >= SIGNIFICANT or needs_no_test):
                 record.why_new = self._describe(kind, record, test)
                 record.is_absent = True
-        # Scale the base's sample up to all runs. A sample without the kind counts as half a hit.
+        # Second test: has the change made it far more frequent? Scale the base's sample up to all
+        # runs. A sample without the kind counts as half a hit.
         expected = SAMPLED * (self._base_hits(kind, sample) or 0.5)
         is_suspect = record.lead > 0 or len(record.seeds) > MARGIN * expected
         if is_suspect and self._base_hits(kind, self._of_base):

@@ -7,6 +7,11 @@ the user's change. Afterwards, `new_groups` has the findings to report.
 A run in which the cluster stalls takes many times as long as a usual one. So if a check has failed
 already and is slow, its remaining runs are *hasty*: they are cut if the cluster does not recover
 soon.
+
+The *world* is the simulator for a user's own Raft. Similar findings form a *group*. A finding's
+*signature* is its identity across runs, and the *baseline* lists those that the user accepts. A
+*limit* is a stall that the Raft does not promise to avoid. A run's *excess cost* is the number of
+further usual runs that would fit into its time.
 """
 
 from __future__ import annotations
@@ -146,6 +151,8 @@ class Batch:
             self.passed = max(self.passed or run, run, key=lambda it: it.reached.get("restarts", 0))
         run = _add_run(run, search, self.tally, self.comparison)
         for group in self.tally.groups() if run.findings else ():
+            # `exceeded` is a baseline entry whose findings have become more frequent than it
+            # allows.
             is_first = (group.runs == 1 or group.exceeded) and not group.finding.limit
             if is_first and (found := group.exceeded or group.finding.signature) not in self._shown:
                 self._shown.add(found)
@@ -158,6 +165,7 @@ class Batch:
         search = self._search
         comparison = self.comparison
         excess = self.scope.excess_cost
+        # Slow: the excess amounts to more than half of the planned runs.
         is_slow = search.may_end_early and 2 * (excess - self._excess_before_haste) > search.runs
         if is_slow and self._would_haste_help():
             self._excess_before_haste = excess

@@ -33,6 +33,7 @@ CALM_RUNS = 4
 """The number of runs without faults."""
 _ANSWERS = CLIENT_ANSWERS, STALE_READ
 _CALL_OF_ADAPTER = "\nraftref/goroutines."
+"""Marks the frame from which raft-ref's Go library calls the *adapter*, the user's glue code."""
 
 
 class Calibration(NamedTuple):
@@ -75,6 +76,7 @@ def calibrated(
         takes_long_values = long_value_doubt(harness, options, Path(name)) is None
         harness = replace(harness, takes_long_values=takes_long_values)
         if "applied entries" in checks:
+            # Repeat a command, to learn whether the adapter reports a skipped retry as applied.
             retried = _calm_run(harness, options, Path(name), control="retry")
             harness = replace(harness, skips_repetitions=retried.world.skips_repetitions)
     common = [findings[0] for findings in seen.values() if 2 * len(findings) >= CALM_RUNS]

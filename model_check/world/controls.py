@@ -51,6 +51,7 @@ def control_results(
     harness: Harness, options: Mapping[str, str], scope: CheckScope
 ) -> list[ControlResult]:
     """Return the result of each control that applies to the runs in ``scope``."""
+    # The controls that each kind of staged damage tests, by the world's name for that damage.
     runs = {"amnesia": [Control.LOST_ENTRY, Control.FORGOTTEN_VOTE]}
     # Many programs tell no term. The pass then says that it rests on what the clients have seen.
     if harness.is_program and not (scope.checks["ElectionSafety"] or scope.mostly_judges_messages):

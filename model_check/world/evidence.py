@@ -78,6 +78,7 @@ def threaded_evidence(
         yield evidence
     # Each kind of step counts once, or all but heartbeats would seem rare.
     usual = set[frozenset[int]]()
+    # SPECTRA notes the blocks of each step, and BRIEF leaves out the fault-free phase.
     settings = {"SPECTRA": 1, "OUTPUT": 0, "BRIEF": 1}
     options = causes[0].worst.run.options
     for seed in islice(seeds_from(1), OTHER_RUNS):

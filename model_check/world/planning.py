@@ -5,6 +5,9 @@ random faults of one seed. It is either a shipped library's own, or the *world*,
 Raft. High bits of a seed select special kinds of runs, so a seed alone repeats any run.
 `ThreadedSearch` has the settings of a check, and `model_check.world.batch` takes the runs from a
 `Runner`.
+
+A finding's *signature* is its identity across runs, and the *baseline* lists those that the user
+accepts. *Scenes* are scripted runs. A *hasty* run is cut if the cluster does not recover soon.
 """
 
 from __future__ import annotations
@@ -198,6 +201,7 @@ def _planned_run(
     """Return the checked run of a seed, which is made twice if it is among those seeds."""
     manner = RunManner(is_calm=is_calm, is_repeated=seed & ~HASTY in twice)
     run = run_and_check(harness, seed, directory, unusual, options, manner)
+    # A scene's finding may count only if it remains after a wait for all voters to join.
     if patient := patient_seed(seed, run.findings):
         run.discard()
         first = run

@@ -45,6 +45,7 @@ def replay_saved(saved: SavedRun, search: ThreadedSearch) -> tuple[ThreadedResul
             )
 
         shown = first = play(0)
+        # None if the replay is the saved run; otherwise the time after which the two differ.
         same_until = saved.same_until(first)
         variations = 0
         with suppress(KeyboardInterrupt):

@@ -12,6 +12,11 @@ The list ends at the first finding that *corrupts* the cluster, since even corre
 rules after that. The worst later finding becomes its *consequence*: a second vote and then two
 leaders are reported as one finding. A lower `rank` is worse. A stall, a stale read or a broken
 promise corrupts nothing.
+
+A *stall* is a cluster that does not recover. A *promise* is a guarantee beyond Raft in a library's
+documentation, and a *symptom* a violation that its harness recognises directly. A *condition* is an
+event such as a failed write; the *unusual* ones identify known races. A finding's *signature* is
+its identity across runs, whose ``needs`` are the conditions met before it.
 """
 
 from __future__ import annotations
@@ -186,6 +191,7 @@ def start_run(
     file.unlink(missing_ok=True)
     for text in ended.notes.get("bad_item", ()):
         raise BadSchedule(msgspec.json.decode(text))
+    # A system call that is not modelled may explain the refusal. The run then has no verdict.
     if excused_refusal(ended, harness.kit):
         return ended
     for text in ended.notes.get("refused", ()):
@@ -269,7 +275,8 @@ def run_and_check(
     findings = list(_independent_findings(found, unusual))
     inconclusive_reason = "" if any(map(_corrupts, findings)) else next(filter(None, reasons), "")
     if harness.upgrades(seed) and world and world.schedule:
-        # Until the first upgrade, only the base has run.
+        # Until the first upgrade, only the base, the build before the user's change, has run.
+        # ``at`` is in nanoseconds, and a finding's time in milliseconds.
         times = (item["at"] / 1e6 for item in world.schedule.items if item["kind"] == UPGRADE)
         upgraded = min(times, default=inf)
         findings = [finding for finding in findings if finding.time >= upgraded]
@@ -324,6 +331,7 @@ def _judge_library_run(
 def _corrupts(finding: RunFinding) -> bool:
     """Return whether correct code may break further rules after this finding."""
     rule = finding.rule
+    # A `limit` is a stall that the library does not promise to avoid.
     return not (risks_no_data(rule) or is_promise(rule) or rule in _LATENT or finding.limit)
 
 
@@ -344,6 +352,7 @@ def _may_be_consequence(later: RunFinding, unusual: frozenset[str], *, of: RunFi
     such as a torn write, may lie between the two, since that may be the real cause. In a run of
     the world, which may have no other judge, the wire counts unless ``of`` is a false request.
     """
+    # Only the findings of the world have `moments`.
     trusts_wire = bool(later.moments) and of.rule not in _FALSE_REQUESTS
     further = later.signature.needs - of.signature.needs
     is_seen = (

@@ -8,6 +8,9 @@ It is a shipped library's own, or the *world*, which runs a user's Raft. Similar
 then *reduces* each group: it looks for an example with fewer non-default settings. Last, it keeps
 the examples' files, and checks that each example can be shown again. An example
 of the world is shortened instead, and saved; see `model_check.world.judges`.
+
+A finding's *signature* is its identity across runs, and the *baseline* lists those that the user
+accepts. A *cause* is one presumed bug, with its groups.
 """
 
 from __future__ import annotations
@@ -88,6 +91,8 @@ class ThreadedResult:
         harness = self.search.harness
         has = self.scope.has if self.scope else ()
         has_clients = "read" in has and "write" in has
+        # Choose the milestones, such as a commit, that a pass requires. A single server cannot
+        # reach those of a cluster, so they count as out of bounds.
         needs = OF_SERVICE if has_clients else OF_RECORDING
         if (has_clients or harness.is_program) and "election" not in self.milestones:
             needs = OF_HISTORY
@@ -125,6 +130,8 @@ def search_runs(
         is_replay = batch.runs == 1 and not (
             search.base or search.baseline or search.harness.is_world
         )
+        # The seconds to leave for finding the bugs' places in the code; none for a library's
+        # harness.
         spare = _SHARE_TO_LOCATE * (deadline.seconds or 0) * search.harness.is_world
         if search.shortens and not (batch.stopped_by or is_replay):
             # This only simplifies the examples, so an interrupt here loses no finding.

@@ -5,6 +5,10 @@ several records: the *wire* of all messages, the clients' *history*, the harness
 perhaps the output of a panic. Each has its own checker. The functions here turn their results into
 `RunFinding`, the one type that is counted, grouped and reported. The *target* is the Raft under
 test, and the *world* is the harness for a user's Raft.
+
+A *promise* is a guarantee beyond Raft in the target's documentation, and a *symptom* is the
+harness's name for a violation that it recognises directly. A *stall* is a cluster that does not
+recover.
 """
 
 from __future__ import annotations
@@ -245,6 +249,7 @@ def crash_findings(ended: EndedRun, lines: int) -> Iterator[RunFinding]:
             f"the harness has ended with code {ended.exit_code} ({last}): check the free memory "
             "and disk space, and run the command again"
         )
+    # After a panic's message comes the stack of its goroutine, which a blank line sets apart.
     calls = _FRAME.findall(stack.partition("\n\ngoroutine")[2] or stack)[:MOST_FRAMES]
     frames = [StackFrame(function.rpartition(".")[2], place) for function, place in calls]
     location = f" in {frames[0].function}" if frames else ""

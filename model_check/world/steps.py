@@ -131,6 +131,7 @@ class _ObservedLife:
         if not outputs:  # a crash, a store error or another thread has cut the step short
             broken = [breach for breach in broken if breach[0] not in _REQUIRING_ANSWERS]
         elif broken and noted.event == "send":
+            # The request may have been made in an earlier state, and have left only now.
             earlier = (taken.before for _, taken in reversed(self.steps))
             if any(not _broken_rules(observe(old, event, old.state, outputs)) for old in earlier):
                 broken = []

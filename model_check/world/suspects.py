@@ -5,7 +5,9 @@ executes. `weighted_run` gives the steps near the violation the most weight. `mo
 then ranks the functions that these steps have run.
 
 A *step* is a server's work until it is idle again. The violated rule has a topic, and the run's
-story may point to another: a log that a restart has changed, a snapshot, or an election.
+story may point to another: a log that a restart has changed, a snapshot, or an election. A topic
+has *effects*, such as a sync, that the faulty code probably has, and *words* that its name may
+contain. ``needs`` are the conditions, such as a restart, that the finding seems to depend on.
 """
 
 from __future__ import annotations
@@ -51,6 +53,7 @@ def weighted_run(
     """Return the ``steps`` of a run with these ``events``, weighted for ``finding``."""
     topic = topic_of(finding.rule, finding.signature.key)
     words = [topic.words, *(it for need, it in _WORDS_OF_CONDITION.items() if need in needs)]
+    # The finding's moments are the events that prove it; the last is the violation itself.
     *earlier, last = (Span(it.server or it.subject, it.time) for it in finding.moments)
     events = [it for it in events if it.time <= finding.time]
     previous = (earlier or [last])[-1]

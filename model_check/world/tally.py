@@ -14,6 +14,11 @@ condition has met it by chance, and joins the plain kind.
 A baseline entry for a race accepts findings by its condition and `severity_class`, such as a risk
 to data, so it may hide another bug. But most runs cannot meet that condition, and still show that
 bug. An entry also stops accepting a finding that has become much more frequent.
+
+A finding's *signature* is its identity across runs: its rule, its key, and as ``needs`` the
+conditions that its run had met. A baseline entry is a signature, too. The *world* is the simulator
+for a user's own Raft, whose crashes may lose unsynced data; the *form* of a lost file is its name
+without numbers. The *base* is the build before the user's change.
 """
 
 from __future__ import annotations
@@ -275,6 +280,7 @@ class FindingTally:
         for kind, group in sorted(
             self._kinds.items(), key=lambda item: (len(item[0].needs), item[1].order)
         ):
+            # The key is a signature for one kind, or a set of conditions for a race.
             key = self._group_of(kind, groups)
             # In the world, experiments will tell which lost file each kind needs.
             if group.run.world and isinstance(key, frozenset):

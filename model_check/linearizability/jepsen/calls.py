@@ -67,6 +67,7 @@ def paired(events: Iterable[JepsenEvent]) -> PairedEvents:
         begun = waiting.pop(process, None)
         if kind == "invoke" and begun is None:
             waiting[process] = JepsenCall(event, time)
+        # The event does not fit the process's open call. Only a lone :info may do that.
         elif kind == "invoke" or begun is None or begun.invocation.f != event.f:
             if kind != "info" or begun is not None:
                 raise _unpaired(event, begun.invocation if begun else None)
@@ -75,7 +76,7 @@ def paired(events: Iterable[JepsenEvent]) -> PairedEvents:
             begun.ok = event
             begun.responded = time
             calls.append(begun)
-        elif kind == "info":
+        elif kind == "info":  # the outcome is unknown
             calls.append(begun)
         else:
             failed.append(begun.invocation)

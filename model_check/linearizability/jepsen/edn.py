@@ -35,6 +35,7 @@ _CLOSING = {"[": "]", "(": ")", "{": "}", "#{": "}"}
 _ATOMS = "##", "#<", "#'"
 """Other tokens that begin with # are tags, as is that before a regular expression."""
 _DROPPING = "#_", "^", "#^"
+"""The prefixes whose next form is dropped: a discarded form, or metadata."""
 _DISCARD = object()
 
 

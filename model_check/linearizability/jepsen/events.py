@@ -29,6 +29,7 @@ from model_check.linearizability.jepsen.edn import EdnParser, NotEdn, first_form
 from model_check.linearizability.jepsen.edn_values import as_text, atom, content, double, string
 
 _PART_OF_EVENT = re.compile(rb"(?:^|[\s{]):\w|\b(?i:ok|fail)\b|\w\t|^\s*\d+ |^[^{]*\}\s*$")
+"""Matches a keyword, an outcome, a column, a leading process number, or the end of a map."""
 
 
 @dataclass(slots=True)
@@ -63,6 +64,7 @@ class JepsenEvent(msgspec.Struct, frozen=True, gc=False):
 
 
 NEMESIS = ":nemesis"
+"""The process that injects faults. Its events are no operations."""
 _TYPES = {
     spelling: name
     for name in ("invoke", "ok", "fail", "info")
@@ -99,12 +101,14 @@ _ATOM = r'[^\s,"();\[\]{}#\\]++'
 _STRING = r'"(?:[^"\\]++|\\.)*+"'
 _VECTOR = rf'\[(?:[^"();\[\]{{}}#\\]++|{_STRING}|%s)*+\]'
 _VALUE = f"{_ATOM}|{_STRING}|" + _VECTOR % (_VECTOR % (_VECTOR % "(?!)"))
+"""An atom, a string, or vectors up to three deep. ``(?!)`` never matches, and ends the nesting."""
 _MOST_LAYOUTS = 6
 _MOST_KNOWN = 4096
 _LEARNT_AFTER = 4
 """This many maps with the same keys are parsed before a pattern is made for them."""
 
 _LOGGED = re.compile(rb"[A-Za-z0-9\x1b]|-- |\[\w")
+"""Matches the beginning of a logger's line: a word, a time, a colour or a bracketed tag."""
 _OF_MAP = re.compile(rb":(?:process|type|f|value)\s")
 
 _Layout: TypeAlias = tuple[Callable[[bytes], re.Match[bytes] | None], tuple[int, ...]]
@@ -120,6 +124,7 @@ def _layout(keys: tuple[str, ...]) -> _Layout:
     patterns |= {":type": ":invoke|:ok|:fail|:info", ":index": "[1-9][0-9]*+"}
     patterns |= {":key": f"{_ATOM}|{_STRING}"}
     fields = r"[ ,]++".join(f"{re.escape(each)} ({patterns.get(each, _VALUE)})" for each in keys)
+    # The last group never matches, so it gives None for each field that these maps lack.
     pattern = rf"\s*+(?:#[a-z][\w.]*+ ?)?\{{{fields}\}}[\s,]*+(x(?!))?"
     numbers = (keys.index(each) + 1 if each in keys else len(keys) + 1 for each in _FIELDS)
     return re.compile(pattern.encode(errors="replace")).fullmatch, tuple(numbers)
@@ -158,6 +163,8 @@ def edn_events(  # noqa: C901 - for speed
     is_between = True
     try:
         for number, line in lines:
+            # Three ways, the fastest first: a line seen before, a learnt pattern, and the parser.
+            # The first two apply only if the parser is not in the middle of a form.
             if known and line in known and is_between:
                 yield JepsenEvent(*known[line], number)
                 continue
@@ -171,6 +178,7 @@ def edn_events(  # noqa: C901 - for speed
                     yield JepsenEvent(*fields, number)
                     break
             else:
+                # `lines` omits blank lines, but within a string they are data.
                 for blank in range(parsed + 1, number) if parser.is_in_string else ():
                     yield from parser.feed(source.recent_line(blank).decode(), end_before(blank))
                 parsed = number
@@ -331,6 +339,7 @@ def json_events(source: InputFile, skipped: Skipped) -> Iterator[JepsenEvent]:
 # --- history.txt, and logs -----------------------------------------------------------------------
 
 _BRACE, _ESCAPE = b"{\x1b"
+"""The bytes that show a line to be wrapped in JSON, or coloured."""
 _COLUMNS = re.compile(rb"(:(?:invoke|ok|fail|info))[ \t]+(\S+)[ \t]*([^\t]*)")
 _DAMAGED = re.compile(
     rb"(?:^|\s)\d+(?:\s+(?i::(?:invoke|ok|fail|info)\b|invoke\s+:?\w)|\t:\w*(?:\t|$))"

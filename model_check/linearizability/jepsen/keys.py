@@ -2,6 +2,9 @@
 
 ``[1 5]`` may be the value 5 of key 1, or the value of one register. A read that is invoked with a
 key alone shows which. Without such a sign, `judging` compares the verdicts of both readings.
+
+A *call* is an invocation with its ``:ok``, if any. An *update* is any call that writes, and a
+*swap* a compare-and-set. A key or a value is *bare* if it stands alone, and not in a pair.
 """
 
 from __future__ import annotations
@@ -95,6 +98,8 @@ def as_pairs(
     first = next(_updates(calls, failed), None)
     if first is None or first.key is not None:
         return calls
+    # The first update shows how keys are written. `split` takes a value apart into (key, value). In
+    # maps, `field` holds the key; it is empty for ``{key value}``, and None if there is none.
     split: Callable[[Any], Any] = _split_pair
     spell: Callable[[Any], Any] | None = None
     field = None
@@ -117,6 +122,7 @@ def as_pairs(
         return calls
     is_bare = _has_bare_answers(calls, split, spell)
     changed = list(filter(None, (_as_pair(call, split, spell, is_bare=is_bare) for call in calls)))
+    # This reading is used only if it fits every call.
     if len(changed) < len(calls) or _may_name_the_whole(changed, first):
         return calls
     if field:

@@ -93,6 +93,8 @@ def operations_of(calls: Sequence[JepsenCall], *, is_independent: bool) -> list[
     names = {each: function_of(each) for each in functions}
     has_appends = "append" in names.values()
     oks = (call.ok for call in calls if call.ok and function_of(call.ok.f) == "read")
+    # The reads' answers tell whether appends go to a list or a text, and additions to a set or a
+    # counter.
     is_open = has_appends or "add" in names.values()
     read = [_bare(ok.value, is_independent) for ok in oks] if is_open else []
     has_lists = tuple in map(type, read)
@@ -112,6 +114,7 @@ def operations_of(calls: Sequence[JepsenCall], *, is_independent: bool) -> list[
                 key, value, answer = _without_key(name, value, answer)
             elif ok and ok.key != key:
                 key = _only_key(key, ok.key)
+            # EDN's booleans are represented as the texts "true" and "false".
             if answer == "false" and name in _REFUSABLE and value != answer:
                 continue  # like a :fail
             if name in ("add", "increment", "decrement") and not is_set:
@@ -170,6 +173,7 @@ def _addition(name: str, value: Any, answer: Any, gets: bool) -> tuple[int, Any]
     """The amount that is added to a counter, and the result: its new value, or OK."""
     amount = value if value is not None else answer if name == "add" else 1
     answer = answer[1] if is_pair(answer) and answer[0] == amount else answer
+    # The answer is the new value if the function's name says so, or if it is no echo of the amount.
     gets = gets or (name != "add" and type(answer) is int and amount not in (answer, -answer))
     if type(amount) is not int or (gets and type(answer) is not int):
         raise _Unfit("its amount or answer is no integer", "a counter has only integers")

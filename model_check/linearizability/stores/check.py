@@ -200,6 +200,7 @@ class _LinesOfKey:
         if AddLine in self._kinds:
             count = count or len(self._responded)
             return self._run(CounterSearch(self._lines, count, self._initial), deadline)
+        # The obvious orders are those of the responses, and of the invocations.
         if count is None and len(self._responded) > _FEW:
             order = list(range(len(self._responded)))
             if self._explains(order):
@@ -209,6 +210,8 @@ class _LinesOfKey:
                 if self._explains(order):
                     return order
         problem = self._problem.prefix(count or len(self._responded))
+        # With several transactions of unknown outcome, first try a search that skips unlikely
+        # orders. Its failure proves nothing.
         if problem.steps.kind == "transactions" and len(problem.invoked) > problem.required + 1:
             found = self._run(StoreSearch(problem, is_hasty=True), deadline)
             if not isinstance(found, DeadEnd):
@@ -252,6 +255,7 @@ class _LinesOfKey:
         if AddLine in self._kinds:  # a prefix may be far harder to refute than the whole
             enough = 2 * self.configurations + _STATES_TO_EXPLAIN
             self._max_states = min(self._max_states or enough, enough)
+        # The first `explained` responses have an order, and the first `refuted` have none.
         while refuted - explained > 1:
             count = (explained + refuted) // 2 if is_halving else refuted - 1
             is_halving = not is_halving

@@ -3,6 +3,10 @@
 Only *observations*, the answers that show the value, constrain the order. So an addition is placed
 just before an observation that needs it, or else at its response. Among additions of one amount,
 the first to be answered is placed first, and those of unknown outcome last.
+
+Sets of operations are kept as bits. In a state, ``first`` is the first response not yet placed,
+``window`` has the later ones that are, and ``used`` the additions of unknown outcome that are. A
+*move* is a list of operations to place next.
 """
 
 from __future__ import annotations
@@ -39,6 +43,7 @@ class CounterSearch:
         self._amounts = amounts = [getattr(line, "value", 0) for line in lines]
         self._is_rising = all(amount >= 0 for amount in amounts)
         observations = (n for n, line in enumerate(lines) if type(line.result) is int)
+        # For each observation, the value that the counter must have just before it.
         self._needs = {number: lines[number].result - amounts[number] for number in observations}
         self._open: list[list[int]] = [[] for _ in range(count)]  # at the time of each response
         for number, line in enumerate(lines[: len(self._ends)]):
@@ -48,6 +53,7 @@ class CounterSearch:
         unknown = sorted(range(len(self._ends), len(lines)), key=lambda n: lines[n].invoked)
         unknown.sort(key=lambda number: (-abs(amounts[number]), amounts[number]))
         pools = ((amount, [*it]) for amount, it in groupby(unknown, amounts.__getitem__) if amount)
+        # Each pool is (amount, the additions of that amount, their bits in `used`).
         self._pools = [(a, it, sum(1 << n - len(self._ends) for n in it)) for a, it in pools]
         self.configurations = 0
         self._furthest = 0
@@ -60,6 +66,8 @@ class CounterSearch:
         for stalled in self._steps():
             is_spent = most is not None and self.configurations > most
             is_late = deadline is not None and time.monotonic() > deadline
+            # When stuck, try two cheaper refutations: of the last few observations, and by the
+            # bounds.
             if stalled == patience and any(self._fails_from(it, patience) for it in LOOK_BACK):
                 break
             if stalled == patience or is_spent or is_late:
@@ -102,6 +110,8 @@ class CounterSearch:
         visited = set()
         alike = Counter[object]()
         stalled = 0
+        # An item is (priority, age, remaining moves, first, window, used, value, linked list of
+        # moves).
         heap: list[Any] = [(0, 0, iter([[]]), 0, 0, 0, self._initial, [])]
         while heap and self._furthest < self._count:
             yield (stalled := stalled + 1)
@@ -112,6 +122,7 @@ class CounterSearch:
             self.configurations += 1
             window |= sum(1 << (number - first) for number in move if number < answered)
             used |= sum(1 << (number - answered) for number in move if number >= answered)
+            # The number of consecutive set bits at the low end, by which `first` advances.
             full = (~window & (window + 1)).bit_length() - 1
             if (state := (first + full, window >> full, used)) not in visited:
                 visited.add(state)
@@ -134,6 +145,7 @@ class CounterSearch:
         if reads := [n for n in seen if needs[n] == value and not self._amounts[n]]:
             yield reads
             return
+        # If the counter never falls, the lowest observed value must come first.
         if self._is_rising and (due := [needs[n] for n in seen if n < self._count]):
             if min(due) < value:
                 return
@@ -141,6 +153,7 @@ class CounterSearch:
         ready = [number for number in ready if number not in needs]
         ends = self._ends
         yield from (move for n in seen for move in self._sums(ready, needs[n] - value, n))
+        # Or place the first operation by itself, if it is a plain addition.
         yield [first] * (first not in needs)
         unused = list[int]()
         gap = max((needs[number] - value for number in seen), default=0)
@@ -156,6 +169,7 @@ class CounterSearch:
         for number in numbers:
             by_kind.setdefault((self._amounts[number], number < len(self._ends)), []).append(number)
         groups = [(amount, group) for (amount, _), group in by_kind.items() if amount]
+        # The least and the most that the groups from each place on can add.
         least = [*accumulate((min(a * len(g), 0) for a, g in groups[::-1]), initial=0)][::-1]
         most = [*accumulate((max(a * len(g), 0) for a, g in groups[::-1]), initial=0)][::-1]
         stack = [(0, gap, list[int]())]
@@ -171,6 +185,7 @@ class CounterSearch:
             fruitless.add((place, rest))
             yield []
             amount, group = groups[place]
+            # Additions of unknown outcome are taken only after all answered ones of that amount.
             known = by_kind.get((amount, True), group)
             sizes = range(len(group) + 1 if known is group or known[-1] in taken else 1)
             nearest_last = sorted(sizes, key=lambda size: -abs(rest - size * amount))
@@ -181,7 +196,9 @@ def counter_harms(lines: Sequence[Any], initial: Any) -> Iterator[tuple[int, str
     """Yield the number of each line whose answer is out of bounds, with the reason."""
     events = [(line.invoked, False, number) for number, line in enumerate(lines)]
     events += ((x.responded, True, n) for n, x in enumerate(lines) if x.responded is not None)
-    sums = Counter[tuple[bool, bool]]()  # by response, and by sign
+    # The sums so far, by whether they are of answered or of invoked additions, and of positive or
+    # negative ones. So `sums[False, False]` is 0 if nothing has been subtracted.
+    sums = Counter[tuple[bool, bool]]()
     before = {}
     highest = initial
     for _, is_response, number in sorted(events):

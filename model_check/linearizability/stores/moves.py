@@ -12,6 +12,10 @@ tried, with the same results.
   on it. Until one does, the *trail* holds the states since, and no write follows.
 - Of operations that need and put the same, only the one with the earliest response is tried.
 - A transaction that commutes with the first, and with all that conflict with it, waits.
+
+An operation *needs* a state (`ANY` for a write, a `Suffix` for an append) and *puts* one (`KEEP`
+for a read). `UNSEEN` is a state that no operation observes, and `REFUSED` means that an operation
+does not fit. An *optional* operation has no answer, and may never have taken effect.
 """
 
 from __future__ import annotations
@@ -95,6 +99,7 @@ class MoveChooser:
                 self._general.append(each)
             else:
                 self._by_need.setdefault(each.need, []).append(each)
+        # Whether the useful states cannot be listed, since some needs are no single value.
         self._is_vague = self._kind != "register" or any(
             type(each.need) is Unequal for each in self._general
         )
@@ -115,6 +120,7 @@ class MoveChooser:
         if at.trail[1:] and self._is_superfluous(at, need, put, after):
             after = REFUSED
         skips = []
+        # The first operation is exempt, so skipping it is a move, unless some read needs its value.
         if self._problem.invoked[first] <= at.overwritten and can_hide(need) and not at.trail:
             skips = [] if ahead and ahead.must_be_seen(put) else [(~first, state)]
         if ahead and (forced := self._forced(at, ahead)) is not None:
@@ -200,6 +206,7 @@ class MoveChooser:
                 continue
             if after == at.state and not (need is ANY and self._would_exempt(at)):
                 continue
+            # Equal operations are used in the order of their invocation, so the next is this one.
             count = (at.used & mask).bit_count()
             if count < len(members) and invoked[members[count]] <= now:
                 moves.append((members[count], after))

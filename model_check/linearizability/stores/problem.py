@@ -18,6 +18,7 @@ from model_check.linearizability.history import Time
 from model_check.linearizability.stores.steps import KEEP, UNSEEN, Code, KeySteps
 
 CROWD = 256
+"""The number of overlapping operations beyond which a problem `is_crowded`."""
 
 
 class EqualSteps(NamedTuple):
@@ -57,6 +58,7 @@ class KeyProblem:
         if found is None:
             invoked = self.invoked
             now = self.responded[first]
+            # Their number is known, and most of them are answered soon after ``first``.
             count = bisect_right(self.begins, now, first + 1) - first - 1
             near = min(first + 2 * count + 1, self.required)
             found = [each for each in range(first + 1, near) if invoked[each] <= now]

@@ -86,6 +86,7 @@ def impasse_after(
     placed = set(begun)
     for number in order:
         state, _ = lines[number].apply(state)
+    # Two stacks of the unplaced operations: by response, and by invocation, the earliest on top.
     left = [each for each in reversed(range(completed)) if each not in placed]
     later = sorted(left, key=lambda each: lines[each].invoked, reverse=True)
     ready: list[int] = []

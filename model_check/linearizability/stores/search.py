@@ -7,6 +7,13 @@ other choices.
 A point from which the search has failed is remembered, with those optional operations whose absence
 mattered. It fails again wherever at least these are used up. So operations of unknown outcome do
 not multiply the search while there are enough of them.
+
+The answered operations are *required*, and numbered in the order of their responses. Those of
+unknown outcome are *optional*, and follow them. Each *needs* a state, or `ANY`, and *puts* one, or
+`KEEP` for a read. `UNSEEN` is a state that no operation observes, and `REFUSED` means that an
+operation does not fit. `moves.ChoicePoint` explains ``first``, ``early``, ``used``, ``overwritten``
+and ``trail``: the next response, the bits of the later and of the optional operations already
+placed, the time of the last write, and the states since an operation that nothing has needed yet.
 """
 
 from __future__ import annotations
@@ -70,6 +77,7 @@ class StoreSearch:
         self._stack: list[tuple[ChoicePoint, Iterator[Placement] | None, int]] = []
         """Each point, its other moves once they are chosen, and ``lacked`` before it."""
         self._failed: dict[int, dict[object, list[int]]] = {}
+        """By a point's first operation and `_key`: the sets of optional operations it lacked."""
         self._furthest: tuple[int, Placed] = 0, None
         repeats = min(len(self._puts) / len(set(self._puts)), 256)
         self._patience = int(PATIENCE * problem.required * repeats)
@@ -146,6 +154,8 @@ class StoreSearch:
                 after = state if put is KEEP else put
             else:
                 after = state_after(need, put, state)
+            # There is a choice if the operation does not fit; or if it writes, and overlaps a later
+            # one, may have preceded the last write, or may need an optional operation before it.
             if after is REFUSED or (
                 put is not KEEP
                 and (
@@ -179,6 +189,8 @@ class StoreSearch:
                     or first in self._failed
                 ):
                     return at
+                # Take the obvious move at once. The other moves (None) are made only on the way
+                # back.
                 weight = 1 + (len(reads) + len(changers) >> 2)
                 stride -= weight
                 self.configurations += weight
@@ -201,7 +213,7 @@ class StoreSearch:
         overwritten = at.overwritten
         required = self._problem.required
         trail: tuple[Code, ...] = ()
-        if number < 0:
+        if number < 0:  # the first operation is skipped, as if the last write had hidden it
             return self._advance(first, early | 1, state, used, overwritten, (), (number, order))
         need = self._needs[number]
         if need is ANY:

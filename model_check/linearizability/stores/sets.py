@@ -28,11 +28,13 @@ def set_order(lines: Sequence[Any], count: int) -> list[int] | DeadEnd:
     first = {lines[n].value: n for n in sorted(inserts, key=lambda n: -lines[n].invoked)}
     reads = (number for number in range(count) if type(lines[number]) is MembersLine)
     absent: dict[object, tuple[float, int]] = {}  # the time and rank of the last read without each
+    # For each operation, when it takes effect: (time, rank of a read, whether it is an insertion).
     moments = {}
     latest = (early, 0)
     for rank, read in enumerate(sorted(reads, key=lambda n: (len(lines[n].result), n)), start=1):
         new = (elements := {*lines[read].result}).difference(absent)
         absent |= dict.fromkeys(new, latest)
+        # A read must repeat nothing, contain all smaller reads, and have only inserted elements.
         if not len(lines[read].result) == len(elements) == len(absent) or new.difference(first):
             return DeadEnd([], early, end)
         begins = (lines[number].invoked for number in (read, *(first[each] for each in new)))

@@ -114,6 +114,7 @@ def steps_of(lines: Sequence[Any], initial: StoredValue) -> KeySteps:  # noqa: C
     has_unequal = unequal.cache_info().currsize > 0
     if has_appends:
         return _text_steps(KeySteps(needs, puts, initial, "text", has_unequal))
+    # A value that no operation needs or compares with becomes `UNSEEN`.
     seen = {KEEP, *needs}
     if has_unequal:
         seen.update([each.state for each in seen if type(each) is Unequal])
@@ -255,11 +256,12 @@ def _transaction_steps(lines: Sequence[Any], initial: StoredValue) -> KeySteps:
                 last_reader = max(last_reader, fields.last_readers.get((register, value), -1))
             elif line.responded is None:
                 continue
-            elif mask & (written | read):
+            elif mask & (written | read):  # it must read what it has written or read before
                 is_possible &= code == mask & (values if mask & written else expected)
             else:
                 read = read | mask
                 expected = expected | code
+        # No state matches -1, so a transaction that contradicts itself is always refused.
         need = transaction(read, expected if is_possible else -1, written, values)
         need.last_reader = max(need.last_reader, last_reader)
         needs.append(need)

@@ -75,6 +75,7 @@ def shown_by(run: HarnessRun, group: SimilarViolations) -> SimilarViolations | N
     for finding in run.findings:
         found = finding.signature
         other = replace(group.with_example(run, finding), needs=group.needs & found.needs)
+        # A further unusual condition, such as a torn write, may mean another bug.
         is_alike = kind_of(found) == kind_of(wanted) and found.needs & run.unusual <= wanted.needs
         if is_alike and other.severity <= group.severity:
             losses = losses_of(other)

@@ -93,6 +93,7 @@ def split_by_losses(
     parts = [it for forms, it in group.by_losses.items() if forms != own]
     others = sorted((it for it in parts if it.run.seed != group.run.seed), key=lambda it: -it.runs)
     for part in others[:_MOST_TRIED] if _is_explained(group) and not group.exceeded else ():
+        # If this run fails even when the example's files are kept, it has another cause.
         other = shown_by(play(part.run, sparing(part.run, own)), part)
         if other:
             other = shorter(other)
@@ -109,10 +110,13 @@ def _is_explained(group: SimilarViolations) -> bool:
 
 
 def _share_cause(first: SimilarViolations, second: SimilarViolations) -> bool:
+    # Keep apart an accepted finding that has become too frequent, and one that may be old.
     if first.exceeded or second.exceeded or first.is_undecided != second.is_undecided:
         return False
+    # Both need a rare event or a lost file, and `_fits` has found no difference in those files.
     if all(it.needs & it.run.unusual or it.lost_files for it in (first, second)):
         return True
+    # Two forms of sending entries without having won an election.
     if {first.finding.rule, second.finding.rule} == UNELECTED:
         return True
     if any(map(_has_intact_log, (first, second))):

@@ -11,6 +11,10 @@ and has a budget: the result shows the finding, but may keep items that it does 
 Without one item, all later events may shift, so that a crash no longer hits the leader. So an
 attempt that fails is repeated with *loose* items, which follow their *aim*, such as the leader or a
 step on a file, and not their server and time. See the world's ``loose.go``.
+
+A *loss* is unsynced data that a crash has taken; a crash that *spares* the file keeps it. A
+*choice* is an item that settles what Linux leaves open, and a *load* a burst of writes. The
+*patience* is how long a run waits for the cluster to recover; attempts use a short one.
 """
 
 from __future__ import annotations
@@ -317,6 +321,8 @@ def _distant_faults(group: SimilarViolations, draws: int, seed: int) -> Iterator
     lossy = {loss.at for loss in losses_of(group)}
     centers = [place for place, it in faults if it["at"] in lossy] or [len(faults) - 1]
     for _ in range(draws):
+        # Taking the later of two draws favours late crashes. `chance` is the probability that a
+        # fault next to the center stays; it falls with the distance.
         center = max(random.choices(centers, k=2))
         chance = random.uniform(0.7, 0.95)
         distant = [it for place, it in faults if random.random() > chance ** abs(place - center)]

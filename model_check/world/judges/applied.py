@@ -10,6 +10,8 @@ judges. If the adapter reports where a durable state machine resumes, a segment 
 
 An adapter may not report that a snapshot has replaced its state machine. So a gap or a repetition
 is a violation only if no snapshot can explain it; see `AppliedJudge._is_proved`.
+
+A life is identified by a pair: its server, and its number, which is 1 before any restart.
 """
 
 from __future__ import annotations
@@ -134,6 +136,8 @@ class AppliedJudge:
         if self._hides_snapshots or any(segment.snapshot for segment in self.segments):
             return False
         orders = {it.life: [value for value, _ in it.values] for it in self.segments if it.values}
+        # For each later life: the position of its first value in the first life, and that one's
+        # length.
         resumed = [
             (first.index(order[0]), len(first))
             for (server, life), order in orders.items()
@@ -159,6 +163,7 @@ class AppliedJudge:
             periods = state.leaderships if state else ()
             # Entries without an index may be polled, and so be noted long after they are applied.
             now = float("inf") if note.index is None else note.t
+            # The last moment at which a snapshot can have come: before the present leadership.
             latest = min((start for start, end in periods if start <= note.t < end), default=now)
             is_proved |= max(self._first_applied[value] for value in values) > latest
         self.has_unjudged_gap |= not is_proved
@@ -213,6 +218,7 @@ class AppliedJudge:
             return
         value, note = one[at]
         other_value, other_note = other[at]
+        # `one` has skipped entries if its value comes later in `other`, and the reverse.
         one_skips = any(later == value for later, _ in other[at:])
         other_skips = any(later == other_value for later, _ in one[at:])
         place = f"after {one[at - 1][0]}" if at else "first"

@@ -60,6 +60,7 @@ class ClientJudge:
         is not at fault if the write that it misses is lost, or if its value was committed twice."""
         if not isinstance(history.found, RefutedLines):
             return None
+        # Find the operation whose result fits nowhere at the point where the search is stuck.
         responded = history.found.found.impasse.refusals[0].operation.responded
         read = next(it for it in operations if it.get("responded") == responded)
         shown = _answer(read)
@@ -104,6 +105,7 @@ class ClientJudge:
                 submitted.setdefault(note.value, position)
         found = []
         for order in self.gapless if acknowledged else ():
+            # The order must have all writes that were acknowledged before its newest was submitted.
             latest = max((submitted.get(value, -1) for value, _ in order), default=-1)
             due = (value for value, position in acknowledged.items() if position < latest)
             if lost := lost_values((value for value, _ in order), due):
@@ -159,9 +161,11 @@ def _missed_write(
     """Return the last write or delete that a client was told of before ``read`` began, if it came
     after the write that ``read`` shows. A concurrent write is no evidence."""
     own = [it for it in operations if it["key"] == read["key"]]
+    # A compare-and-set that has failed has the result False, which equals 0.
     writes = [it for it in own if it["operation"] != "get" and it.get("result") != 0]
     result = read.get("result")
     sources = [it.get("responded", inf) for it in writes if it["value"] == result]
+    # A write that begins after this time is newer than the value that the read shows.
     replaced_at = max(sources, default=inf if result else -inf)
     if result:  # an earlier read shows that its write has taken effect by then
         replaced_at = min(
@@ -169,6 +173,7 @@ def _missed_write(
         )
     earlier = [it for it in own if it.get("responded", inf) < read["invoked"]]
     by_value = {it["value"]: it for it in writes if it["value"]}
+    # The writes that clients knew of before the read: by a write's answer, or by reading it.
     told = (
         by_value.get(it["result"]) if it["operation"] == "get" else it if it in writes else None
         for it in sorted(earlier, key=itemgetter("responded"))

@@ -39,6 +39,7 @@ def with_dependency_bug(finding: RunFinding, printed: Path, program: Path) -> Ru
     for server, (match, signs) in product(servers, bugs):
         lines = [it for it in output.splitlines() if f" ms server {server}] " in it]
         last = "\n".join(lines[-_LAST_LINES:])
+        # The signs are patterns: some repeat at the end, one came earlier, and one must be absent.
         repeats = all(len(re.findall(it, last)) >= _REPETITIONS for it in signs.repeats)
         if (
             repeats

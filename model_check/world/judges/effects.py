@@ -91,6 +91,7 @@ def skips_repetitions(
     keys = {it["value"]: it["key"] for it in operations if it["operation"] == "set"}
     last = {keys.get(value): value for value, _ in sorted(applied, key=lambda it: it[1].t)}
     repeated = {value for value, _, _ in pairs}
+    # Operations with a source are the final looks into the state machines.
     finals = (it for it in operations if "source" in it and it["result"])
     return any(last.get(it["key"]) in repeated - {it["result"]} for it in finals)
 

@@ -4,6 +4,9 @@ code.
 The Raft has run in the *world*, the Go program that simulates its cluster, which notes each failure
 with the stacks of the goroutines. This module picks the frames of the user's own code from these.
 For a stall, it looks for the goroutines that spin, or hold a lock that others wait for.
+
+A *stall* is a cluster that does not recover. The *kit* is the library that runs the user's code in
+the world.
 """
 
 from __future__ import annotations
@@ -46,6 +49,7 @@ _LOCKING = re.compile(r"lock (\w+) by (\d+):")
 """Matches the head of a paragraph in which the kit names a lock, and its holder or a waiter."""
 _LOCK_METHOD = re.compile(r"(?i)\.r?lock$")
 _PAUSED = re.compile(r"\[sleep[^\n]*\n(?:.*\n){0,8}raftref/goroutines/(?:disk|scheduler)\.")
+"""Matches the stack of a goroutine that the simulation itself has put to sleep."""
 _SPINNING = re.compile(r"goroutine \d+ [^\[\n]*\[preempted")
 """Matches the head of a goroutine in a loop that changes nothing."""
 LIMITS = "spin", "memory", "unsure"
@@ -157,6 +161,8 @@ def _lock_holders(paragraphs: Sequence[str]) -> Iterator[Clue]:
     """Yield the holders of the locks that goroutines wait for. A holder that waits for no lock
     itself comes first, and then the one with the most waiters."""
     stacks = {it.split()[1]: it for it in paragraphs if it.startswith("goroutine ")}
+    # Each call of Lock is (lock, goroutine, stack). A goroutine that is blocked at a lock waits in
+    # its last call; all other calls hold their locks.
     calls = [(head[1], head[2], it) for it in paragraphs if (head := _LOCKING.match(it))]
     last = {owner: at for at, (_, owner, _) in enumerate(calls)}
     waits = {owner: at for owner, at in last.items() if _AT_LOCK.match(stacks.get(owner, ""))}

@@ -78,6 +78,7 @@ def _unsynced(
         if it["file"].endswith(f"/{part}")
     )
     path = next(known, name)
+    # Walk back to the last sync, keeping the first write and the last call of each other kind.
     since = dict[str, Mapping[str, Any]]()
     for call in reversed(calls):
         kind = call["kind"].replace("truncate", "write")

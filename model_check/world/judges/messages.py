@@ -86,6 +86,8 @@ def judge_messages(
     changed = min((item.line for item in applied if item.kind in CHANGES), default=None)
     # A call may force an election, by a message whose name says nothing.
     forced = {"PREVOTE-QUORUM"} if any(item.kind == "call" for item in applied) else set()
+    # A rule on quorums that seems broken during the set-up suggests that the voters are not the
+    # assumed ones. Then no such rule can be trusted.
     early = {it.rule for it in verdict.findings if it.line <= formed} - _OF_TERMS - _WHOEVER_VOTES
     of_voters = REASONS.keys() - _OF_TERMS - _WHOEVER_VOTES if early else set()
     findings = [

@@ -6,7 +6,9 @@ judge the run by these notes. `_TYPES` maps each kind to its class.
 
 An *item* is a fault or a client's command that the world injects. A *life* is a server's process
 from a start to a crash. The *wire* is the recording of all messages. The *adapter* is the user's
-glue code, which reports *samples* of a server's state.
+glue code, which reports *samples* of a server's state. It is written with a *kit*, a library for Go
+or for Linux programs. A *scene* is a scripted run. A *loose* item follows its aim, such as the
+leader, and not a fixed server and time.
 """
 
 from __future__ import annotations

@@ -29,6 +29,7 @@ def restart_findings(
     notes: Sequence[Note], leaders: Mapping[int, StateNote]
 ) -> Iterator[RunFinding]:
     """Yield each sample that falls back behind an earlier life. ``leaders`` has the elections."""
+    # For each life, the time up to which its state has had the time to reach the disk.
     settled = {note.life_id: note.until for note in notes_of(SettledNote, notes)}
     initial = dict[int, int]()
     bindings = dict[int, _Binding]()

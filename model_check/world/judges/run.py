@@ -4,6 +4,10 @@ cluster.
 The world only records. Three *judges* read its records: one checks the clients' answers for
 linearizability, one the servers' sampled states and applied entries, and one the messages. Each
 applies only if the user's adapter shows what it needs, so the result also says which did.
+
+The *adapter* is the user's glue code, written with one of two libraries, the *kits*. The world's
+*notes* are its own observations, which ``ended.notes`` has by kind; ``done`` marks a regular end. A
+*stall* is a cluster that does not recover once the faults have ended.
 """
 
 from __future__ import annotations
@@ -96,6 +100,7 @@ _CHECKS_BY_KEY = {
     **dict.fromkeys((LOST_WRITE, REPEATED_WRITE, "wrong-comparison"), "acknowledged writes"),
     **dict.fromkeys(("applied-entry", "skipped", "repeated"), "applied entries"),
 }
+"""The check behind a finding, by the key that says in which way the finding breaks its rule."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -227,6 +232,8 @@ class _Judges:
             for text in ended.notes.get("history", ())
             for operation in _decoded(text) or ()
         ]
+        # The answers that reveal state, unlike a write's "OK". The source "local" marks a final
+        # look into the state machines, which is no client's read.
         self._answers = [it for it in self._operations if "result" in it and it["result"] != "OK"]
         self._reads = sum(
             it["operation"] == "get" and it.get("source") != "local" for it in self._answers
@@ -236,6 +243,7 @@ class _Judges:
             self._repetitions, self._all_applied, self._operations
         )
         history: Sequence[Mapping[str, Any]] = self._operations
+        # The adapter allows a write to take effect again, so the history must allow for that.
         if world.at_least_once:
             applied = {
                 value for value, _ in self._all_applied if not self._applied.has_unjudged_gap
@@ -249,6 +257,8 @@ class _Judges:
         ended = self._ended
         world = self._world
         found = [with_remarks(it, self._states, self._notes) for it in self._findings()]
+        # A system call that the simulation lacks may explain a finding, which then becomes a reason
+        # why the run has no verdict.
         declined = DeclinedCalls(self._notes)
         reported = declined.findings(found)
         reasons = [*declined.reasons(found), *self._reasons()]
@@ -304,6 +314,7 @@ class _Judges:
             effects = [it for it in effects if it.signature.key != REPEATED_WRITE or it is answer]
         effects += () if self._world.doubts_states else self._restart_findings()
         effects = [with_advice(it, self._kit) for it in effects]
+        # Keep the earliest finding of each rule and key: it overwrites the later ones.
         latest_first = sorted(effects, key=lambda finding: -finding.time)
         yield from {(it.rule, it.signature.key): it for it in latest_first}.values()
         yield from failure_findings(self._notes, self._kit)
@@ -396,6 +407,7 @@ def _cost(world: WorldNote, notes: Sequence[Note]) -> int:
     if any(note.kind in (*LIMITS, "unsupported") for note in notes_of(FailureNote, notes)):
         return _COST_OF_LIMIT
     length = int(world.t / (world.election_timeout_ms or inf) / _USUAL_LENGTH)
+    # `length` is in usual runs. Only a stall that the world has waited for costs extra.
     least = _COST_OF_STALL if any(notes_of(StallNote, notes)) and length > 2 else 1
     return max(length, world.work // _USUAL_PACKETS, world.loaded // _USUAL_LOAD, least)
 
@@ -412,6 +424,7 @@ def _schedule(ended: EndedRun) -> RunSchedule:
         for item in noted
     )
     ends = [_decoded(text)["at"] for text in ended.notes.get("faults_end", ())]
+    # One millisecond after the failure. ``t`` is in milliseconds, and a schedule in nanoseconds.
     ends += (int(_decoded(text)["t"] * 1e6) + 1_000_000 for text in ended.notes.get("failure", ()))
     return RunSchedule(ends[0] if ends else 0, items)
 

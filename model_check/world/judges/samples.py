@@ -103,6 +103,7 @@ def numbering(notes: Sequence[Note]) -> tuple[int, int]:
         if note.log and note.log.add:
             origin = note.log.first
             (term, value) = note.log.add[0]
+            # The log began empty if its first entry is a real one, and no sentinel.
             is_empty = note.log.start == origin and (term > 0 or bool(value))
             return min(origin, 1) if note.life > 1 else origin, is_empty * (origin == commit == 0)
     return 1, 0

@@ -74,6 +74,7 @@ class CheckScope:
         if run.servers:  # otherwise the run has not come to its end
             own = {it.what: it for it in run.left_out}
             before = self._left_out
+            # Keep only what every run has left out. None means that no run has ended yet.
             self._left_out = {it: own[it] for it in own if before is None or it in before}
         self._wire_obstacles.update(filter(None, [run.wire_obstacle]))
         self._unjudged_gaps += run.has_unjudged_gap

@@ -15,6 +15,10 @@ memory, so each check allows for these differences:
 - A follower's commit index may exceed its log, and its term may be older than its commits.
 - A follower may take a snapshot's commit index before the snapshot replaces its log.
 - After an error of its storage, a leader may take back entries that are not committed.
+
+An entry is a pair: ``entry[0]`` is its term, and ``entry[1]`` the clients' values in it, or None. A
+*sentinel* is a dummy first entry with neither. A sample has only the parts that have changed; the
+others are `UNSET`.
 """
 
 from __future__ import annotations
@@ -101,6 +105,7 @@ class StateJudge:
     def __init__(self, notes: Sequence[Note], *, has_disk_faults: bool = False) -> None:
         self._has_disk_faults = has_disk_faults
         self._failed = set[LifeId]()
+        """The lives whose storage has returned an error."""
         self.lives: dict[LifeId, ReportedLife] = {}
         self.elections: dict[int, StateNote] = {}
         """By term, the first sample of its leader."""
@@ -109,6 +114,8 @@ class StateJudge:
         """By server, its life that has not ended."""
         self._findings: dict[str, RunFinding] = {}
         self._highest_term = 0
+        # This Raft's first index, and 1 if its commit index counts entries that are numbered from
+        # 0.
         self._origin, self._commit_excess = numbering(notes)
         changes = (note.log for note in notes_of(StateNote, notes) if note.log)
         self.has_compaction = any(change.first > self._origin for change in changes)
@@ -167,6 +174,7 @@ class StateJudge:
             life = self.lives[note.life_id] = ReportedLife(note.server)
         self.running[note.server] = life
         was_leader = life.role == "leader"
+        # The earliest term that it can have won since its last sample: a follower needs a new term.
         earliest = life.term
         if earliest is not None and life.role == "follower":
             earliest += 1
@@ -188,13 +196,14 @@ class StateJudge:
         has_started = (life.term or 0) > 0 or any(_is_real(life.log[index]) for index in added)
         is_new_leader = life.role == "leader" and life.leads is None and has_started
         is_new_leader &= life.term is not None
-        # Since the last sample, it can have won no term before the earliest.
+        # It has won this very term if it voted for itself, or cannot have won an earlier one.
         has_won = life.vote == life.server or not self._may_have_won(life, earliest)
         if is_new_leader and ((has_won and not was_leader) or self._creates_entry(life, added)):
             life.leaderships.append([note.t, note.t])
             self._elect(life, note)
         elif life.leads is not None and life.has_log and not had_log:
             self._elect(life, note)  # only now can its log be compared with the commits
+        # The end of a leadership is infinite until a sample shows that it is over.
         if life.leads is not None:
             life.leaderships[-1][1] = float("inf")
         elif life.leaderships and life.leaderships[-1][1] > note.t:
@@ -216,7 +225,7 @@ class StateJudge:
         old = life.log
         new = dict(enumerate(change.add or (), change.start))
         is_cut = change.first > self._origin
-        lowest = change.first + is_cut
+        lowest = change.first + is_cut  # skip a compacted log's first entry
         if old and next(iter(old)) == lowest and next(reversed(old)) == change.start - 1:
             old |= new  # most changes only append
             return [*new]
@@ -318,6 +327,7 @@ class StateJudge:
                     continue
                 at = index
                 own = entry
+                # If the entries are equal, those before them must be, too.
                 if theirs == entry and before and index - 1 in other.log:
                     at = index - 1
                     own = before
@@ -343,6 +353,7 @@ class StateJudge:
         """Compare the entries that ``life`` newly takes as committed with those of the others."""
         if life.commit is None or life.commit <= life.checked or life.commit not in life.log:
             return
+        # A follower's own term may be older than the commit, so take the latest possible one.
         term = self._highest_term if life.leads is None else life.leads
         for index in range(max(life.checked + 1, next(iter(life.log))), life.commit + 1):
             entry = life.log[index]

@@ -3,6 +3,10 @@
 A run in the *world*, the Go program that simulates a cluster, notes thousands of events. The
 *story* keeps the faults, elections and commands that lead to the violation, in the order of time.
 An *item* is a fault or a client's call from the run's schedule.
+
+A *decisive* event has priority when the story is cut for display. A finding's *moments* are the
+events that prove it, and its *harm* is the worse violation that follows it. A *load* is a burst of
+writes.
 """
 
 from __future__ import annotations
@@ -97,6 +101,7 @@ def events_of(notes: Sequence[Note], leaders: Mapping[int, Moment]) -> Iterator[
     """Yield all faults, commands, states and elections. ``leaders`` has each term's election."""
     left_out = (it for world in notes_of(WorldNote, notes) for it in world.left_out or ())
     needs_no_sync = any(it.advice == ALLOW_POWER_LOSSES for it in left_out)
+    # If the adapter rules out power losses, it does not matter what a server had not synced.
     untold = {"allocation", "unsynced"} if needs_no_sync else {"allocation"}
     for changed, what, text in state_changes(notes):
         yield StoryEvent(
@@ -187,11 +192,12 @@ def story_of(
         for event in sorted(events, key=_order)
         if event.time <= end and event.text not in texts and not _repeats(event, finding)
     ]
+    # Thin the story out: no single writes of a load, and only each server's last change of a kind.
     story = [it for it in story if it.kind != "command" or not _OF_LOAD.search(it.text)]
     last_states = {(it.server, it.what): it for it in story if it.kind == "state"}.values()
     story = [it for it in story if it.kind != "state" or it in last_states]
     story = _with_last_changes(_with_last_elections([*_folded(story)], told))
-    if finding.rule == TOTALITY:
+    if finding.rule == TOTALITY:  # a server has crashed by itself
         story = _with_last_call(story, finding)
     probes = [event for event in story if event.kind == "command" and _PROBE.search(event.text)]
     story = [event for event in story if event not in probes[_MOST_PROBES:]]

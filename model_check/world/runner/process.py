@@ -6,6 +6,8 @@ for each observation of the program itself, such as ``deadlock``, or ``done`` at
 
 A goroutine that never sleeps stops the virtual clock, so a watchdog checks that these files keep
 growing.
+
+The *lab* is the Raft assignment of MIT's course 6.5840, whose Go tests run in the same way.
 """
 
 from __future__ import annotations
