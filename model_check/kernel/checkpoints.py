@@ -24,6 +24,7 @@ from typing import Any, NamedTuple
 FORMAT = 1
 MANIFEST = "checkpoint.json"
 DEFAULT_INTERVAL = 600.0
+# The beginnings of the names in `Checkpoints.subject` that identify code, and not a setting.
 OF_CODE = ("the version of ", "the digest of ")
 _BEGINNING = b'{\n "format":'
 """The first bytes of every manifest. They distinguish a damaged manifest from an unrelated file

@@ -94,6 +94,7 @@ class _SetInFlight(Generic[S, E, O, M, H]):
     def take(self, state: State[S, Any, H], action: Action[E, M]) -> StepTarget[S, Any, H] | None:
         nodes, sent, memory = state
         self._in_flight.update((node, it) for node, own in enumerate(sent, start=1) for it in own)
+        # The system sees only the message to deliver. What it then sends comes back in ``sent``.
         offered: list[Messages[M]] = [()] * len(nodes)
         if isinstance(action, Deliver):
             sender = self._system.node.sender(action.message)

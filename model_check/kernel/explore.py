@@ -252,6 +252,7 @@ class _Tally(Generic[S, E, O, M, Q, H]):
             found.reached.setdefault(milestone, self._search.depth + 1)
         if violation is None:
             self._uncounted.discard(after)
+        # A new state, to which only this violating step leads so far.
         elif graph.nodes[after]["depth"] > self._search.depth and graph.in_degree(after) == 1:
             self._uncounted.add(after)
         if len(graph) - len(self._uncounted) > self._most_states:

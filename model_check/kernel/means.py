@@ -190,6 +190,7 @@ def reductions_for(
         return Means(engine="symbolic"), "--engine symbolic"
     if not network.is_monotonic:
         return means, "nothing: the symbolic engine does not go with the other options"
+    # A node allows a reduction by overriding the method of `Node` that it needs.
     claims = type(system.node)
     if network.keeps_delivered and claims.equivalence is not Node.equivalence:
         return replace(eager, forget=True, subsume=True), "--eager --forget --subsume"

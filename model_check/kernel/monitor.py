@@ -165,6 +165,8 @@ class PropertyMonitor(Monitor[S, E, O, M, Memory]):
                     self._global_properties.append(item)
                 case _:
                     raise TypeError(f"{item.name} has none of the forms in spec.property_forms")
+        # An assumption is a history property that limits the runs: a step that would violate it is
+        # not enabled, and is not reported.
         self._assumptions = [
             (place, item)
             for place, item in enumerate(self._history_properties)

@@ -3,6 +3,11 @@
 `ReducedSystem` has the verdict of the system that it wraps, and far fewer states. The compiled
 engine has the same reductions; `model_check.kernel.engine.layout.EAGER` and
 `model_check.kernel.forgetting` say why they are sound.
+
+A step is *eager* if it disables nothing, and no property sees it, as when a node only sends a
+message. Such a step is taken first, in place of all others. A message is dropped if it is *dead*,
+so that it can no longer affect its receiver, or if an equivalent one stays in flight. All states,
+events and messages here are numbers (`interning`).
 """
 
 from __future__ import annotations

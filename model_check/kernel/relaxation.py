@@ -40,6 +40,8 @@ def relaxation(
     new_states = {number: dict.fromkeys([node.initial(number)]) for number in numbers}
     new_arrivals: dict[NodeNumber, dict[E, None]] = {number: {} for number in numbers}
     while any(new_states.values()) or any(new_arrivals.values()):
+        # Each pair of a state and an event is tried once: new states with their own events and the
+        # old arrivals, then all states with the new arrivals.
         possible: list[EnabledStep[S, E]] = []
         for number in numbers:
             own = [

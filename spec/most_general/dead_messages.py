@@ -57,11 +57,14 @@ def is_dead(
         return False  # it counts in any term, and again after a restart
     if not rules >= _RULES_ON_DEAD_MESSAGES or message.term > state.current_term:
         return False
+    # Even a message of an old term may still end a lease, report a higher commit index, or confirm
+    # a read that began in that term. The evidence is the monitor's record of such things.
     if before.evidence.lease and before.evidence.lease.is_released_by(message):
         return False
     begun = before.evidence.begun_reads or ()
     if before.evidence.is_raised_by(message) or any(each.counts(message) for each in begun):
         return False
+    # A vote message of this term that claims a committed entry may still allow a commit.
     if message.term < state.current_term or claim_in(message):
         return message.term < state.current_term
     match message:

@@ -27,6 +27,8 @@ def no_longer_waiting(
 ) -> list[tuple[Message, PersistentState]]:
     """The messages of the writes ``before`` a step, and those ``made`` in it, that are in none of
     the writes ``after`` it. An equal message may still be in one; see `is_waiting`."""
+    # Completed writes leave the front of the queue. The ``kept`` ones after them are unchanged, so
+    # only the others are compared, by the identity of their messages.
     completed = max(len(before) - len(after), 0)
     kept = common_length(before[completed:], after)
     waits = {*map(id, _messages_of(after[kept:]))}.__contains__

@@ -124,6 +124,7 @@ class PartitionActor:
         received = 0
         fits = partition.widen(widths)
         for sender, reference in enumerate(parcels):
+            # Its own successors are still in its buffers. Those of others come as a parcel.
             buffers = self._buffers
             place = sender
             if sender != self._owner:

@@ -252,6 +252,7 @@ def start_actors(kind: type, count: int, *arguments: object, **options: Any) -> 
     """Start actors, spread over the nodes. If there are too few processors, they share them."""
     import ray
 
+    # Each actor's share of a processor, rounded down to thousandths so that all of them fit.
     share = 1000 // ceil(count / processors()) / 1000
     options = {"num_cpus": share, "scheduling_strategy": "SPREAD", **options}
     remote: Any = ray.remote(enable_task_events=False, **options)(kind)

@@ -131,6 +131,8 @@ class ActorWorkers:
             actor.expand.options(num_returns=1 + owners).remote(increment, _compact(batch))
             for actor, batch in zip(self._actors, batches, strict=True)
         ]
+        # Each actor returns its report, and a parcel of successors for each owner. These are
+        # references, so parcels go from actor to actor without passing through the driver.
         reports, *parcels = zip(*calls, strict=True)
 
         def begin_storing(*, in_turn: bool) -> None:

@@ -1,5 +1,9 @@
 """Copies of the kernel tables, which are kept up to date by increments.
 
+The compiled search looks up its steps in tables that grow as it goes. On a Ray cluster, only the
+`driver` fills them, after a worker has reported a *miss*, a lookup without an entry. It sends the
+changes, an *increment*, to the copy that each worker has.
+
 Compiled functions keep no record of what they write. The two largest tables need none: `entries`
 only grows at its end, and the new keys of `received` are the misses that were just filled in. For
 the others, the driver keeps a copy, and sends the difference to that.

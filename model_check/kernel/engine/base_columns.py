@@ -139,7 +139,10 @@ class BaseColumns(Generic[S, E, O, M, Q, H]):
                     pass  # needs no step
 
     def fill(self, kind: int, high: int, low: int) -> None:
-        """Fill in the entry that a derivation missed."""
+        """Fill in the entry that a derivation missed.
+
+        ``high`` and ``low`` are its key, such as a local state and a message; see `BaseTables`.
+        """
         match kind:
             case layout.BASE_MISS_DELIVERY:
                 choice = self._choice(self._steps.delivered[high, low])
@@ -225,6 +228,7 @@ class BaseColumns(Generic[S, E, O, M, Q, H]):
         return number
 
     def _choice(self, effects: Effects) -> Number:
+        """The number of a *choice*, which is the effects of all outcomes of one event."""
         known = len(self._choice_numbers)
         number = self._choice_numbers.number(effects)
         if number == known:

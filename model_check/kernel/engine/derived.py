@@ -88,6 +88,7 @@ def derive_received(
         if choice == UNKNOWN:
             missed = record_miss(misses, missed, BASE_MISS_DELIVERY, local, message)
             continue
+        # A choice is all outcomes of the delivery: a start and a count in `choice_effects`.
         transitions += base.choices[choice, 1]
         # By the position, the search finds the sender's component after the delivery. If messages
         # stay in flight, that component does not change, and deliveries with the same effect can
@@ -299,6 +300,7 @@ def derive(
     deferrals = ZERO
     for at in range(start, requests.shape[0]):
         counts = derived.counts
+        # Hash tables, the last three, must stay at most half full.
         full = (
             counts[COMPONENTS] + slack > derived.local.shape[0]
             or counts[ENTRIES] + slack > derived.entries.shape[0]

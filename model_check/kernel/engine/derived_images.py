@@ -51,6 +51,7 @@ def derive_images(
     if missed > missed_before:
         return missed
     node = base.local_node[local]
+    # Above every component. Only the renamings that make its node node 1 are considered.
     least = 0x7FFFFFFF
     for renaming in range(renamings):
         if base.group.origins[renaming, 0] == node:
@@ -79,6 +80,7 @@ def derive_colours(
     if base.outbox_colours[outbox, 0] == UNKNOWN:
         return record_miss(misses, missed, BASE_MISS_OUTBOX_COLOURS, outbox, ZERO)
     for node in range(derived.colours.shape[1]):
+        # The outbox weighs most. The mask keeps a colour from being negative, like `UNKNOWN`.
         colour = (base.outbox_colours[outbox, node] << 24) + base.local_colours[local, node]
         derived.colours[component, node] = colour & 0x7FFFFFFFFFFFFFFF
     return missed

@@ -58,8 +58,7 @@ def explore(
         AsymmetryError: if ``options`` request symmetry reduction, and it is not possible.
         CheckpointError: if a checkpoint cannot be written or resumed.
         ContractError: if ``system`` breaks a contract, has more than `MOST_NODES` nodes, or has
-        more
-            than `search.ROOM` actions in one state.
+            more than `search.ROOM` actions in one state.
         UnsoundReductionError: if a claim of the node that a reduction relied on is wrong.
         ValueError: if ``options`` request a reduction that needs `Network.is_monotonic`.
     """

@@ -47,6 +47,7 @@ def first_uses(search: CompiledSearch[S, E, O, M, Q, H]) -> Iterator[FirstUse[S,
             yield FirstUse(place, node, tables.local_state(number), None)
     for node, sender in product(range(1, rows.shape[1] + 1), repeat=2):
         inboxes = known.inbox[rows[:, sender - 1], node - 1].astype(np.int64)
+        # The receiver's local state, and the messages that it may get from the sender, as one key.
         pairs = locals_[:, node - 1].astype(np.int64) << 32 | inboxes
         numbers, places = np.unique(pairs, return_index=True)
         for number, place in zip(numbers.tolist(), places.tolist(), strict=True):

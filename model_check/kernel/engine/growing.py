@@ -89,6 +89,7 @@ def with_room(tables: DerivedTables, room: int) -> DerivedTables:
             new = np.full((2 * (used + room), *old.shape[1:]), UNKNOWN, old.dtype)
             new[:used] = old[:used]
             grown[name] = new
+    # The hash tables, which are kept at most half full.
     for name, counted in (("component", COMPONENTS), ("pruned", PRUNED)):
         needed = 2 * (int(tables.counts[counted]) + room)
         old_keys = getattr(tables, f"{name}_keys")

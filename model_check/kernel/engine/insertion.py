@@ -148,6 +148,8 @@ def insert(
             write_row(rows, np.uint64(stored), found[at])
             parents[stored] = buffers.parents[owner, at]
             stored += 1
+            # With symmetry, a row stands for all its distinct renamings. The stabilizer is the
+            # number of renamings that leave it unchanged.
             stabilizer = buffers.stabilizers[owner, at]
             states += renamings if stabilizer == 1 else renamings // stabilizer
     return end, stored, states
@@ -159,6 +161,7 @@ def rebuild(rows: PackedRows, stored: int, index: HashIndex, row: Int32s, hashes
 
     ``row`` and ``hashes`` are scratch space, the latter of `AHEAD` words.
     """
+    # Each row is hashed and its bucket prefetched `AHEAD` rounds before it is entered.
     for at in range(stored + AHEAD):
         if at >= AHEAD:
             bucket = _bucket_of(index, hashes[at % AHEAD])

@@ -6,6 +6,10 @@ hash determines.
 
 If a table lacks an entry, the kernel records a *miss*, discards what it has written for the current
 row, defers that row, and continues with the next one.
+
+A *row* is a global state: a *component* for each node, which numbers its local state together with
+its messages in flight, and then the memory of the properties. An *entry* is one step of a
+component. A miss is a kind and a key of two numbers, ``high`` and ``low``. `layout` has all tables.
 """
 
 from __future__ import annotations
@@ -98,6 +102,8 @@ def gather(
             if sender == node:
                 continue
             if sender < 0:
+                # A list is its first entry, its size, and a bit for each milestone that it reaches.
+                # The size has the entries in its upper 32 bits, and the transitions below.
                 first = tables.internal[component, 0]
                 size = tables.internal[component, 1]
                 bits = tables.internal[component, 2]
@@ -204,6 +210,7 @@ def successor(
         offset = tables.remaining[row[sender], node]
         if offset == UNKNOWN:
             return UNKNOWN, MISS_REMAINING, wide(row[sender]), node
+        # The bits below the flags are the position of the delivered message in its inbox.
         after[sender] = tables.remaining_targets[offset + (flags & (LIMITED - 1))]
     if flags & RESTART:
         for other in range(nodes):
@@ -213,6 +220,7 @@ def successor(
                     return UNKNOWN, MISS_DISCONNECTED, wide(after[other]), node
                 after[other] = disconnected
     after[node] = target
+    # A fact is what the properties must remember of the step.
     if fact != 0:
         memory = find(tables.memory_keys, tables.memory_values, row[nodes], fact)
         if memory == UNKNOWN:
@@ -221,6 +229,7 @@ def successor(
         if tables.memory_rank[memory] == OVER_LIMIT:
             return OVER_LIMIT, 0, 0, 0
         rank = min(rank, wide(tables.memory_rank[memory]))
+    # A view is the part of a node's state that properties of two nodes read.
     view = wide(tables.views[target])
     if view != tables.views[natural(row[node])]:
         for other in range(nodes):
@@ -408,12 +417,14 @@ def expand(
         missed, lowest, orbit, is_eager, over_limit = emit_successors(
             tables, buffers, row, count, parent, keeps_delivered, prunes, renamings, eager, missed
         )
+        # After a miss, take back the successors of this row, and defer it.
         if missed > missed_before or buffers.labelling.missed[0] != unlabelled:
             for owner in range(owners):
                 buffers.counts[owner] = counts_before[owner]
             buffers.deferred[deferred] = batch[taken]
             deferred += 1
             continue
+        # With symmetry, the row stands for ``orbit`` states, each with these transitions.
         transitions += (1 if is_eager else row_transitions - over_limit) * orbit
         buffers.reached[0] = buffers.reached[1]
         if lowest < NO_VIOLATION:

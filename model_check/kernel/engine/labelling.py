@@ -101,6 +101,7 @@ def _find_twins(tables: LabellingTables, work: LabellingBuffers, row: Int32s) ->
             if is_twin:
                 work.twins[node] = other
                 break
+        # The k-th of a set of twins multiplies their orders by k.
         twin = work.twins[node]
         count = 1
         while twin != UNKNOWN:
@@ -129,6 +130,8 @@ def _find_candidates(tables: LabellingTables, work: LabellingBuffers, row: Int32
             block = work.blocks[position, at]
             first = chosen
             end = block + sizes[position]
+            # A block is all renamings that agree on the nodes chosen so far. Each of its sub-blocks
+            # puts another node at this position.
             best = (wide(UNKNOWN), ZERO)
             while block < end:
                 node = origins[block, position]
@@ -137,6 +140,7 @@ def _find_candidates(tables: LabellingTables, work: LabellingBuffers, row: Int32
                     chosen = first
                     best = colour
                 if colour == best:
+                    # Twins are tried in one order only: a node follows its earlier twin.
                     is_next = work.twins[node] == UNKNOWN
                     for earlier in range(0 if is_next else position):
                         is_next |= origins[block, earlier] == work.twins[node]

@@ -14,6 +14,11 @@ Invariants of all tables:
 - The number 0 stands for nothing: no fact, no messages sent, an inbox without messages. These are
   numbered first.
 - A *range* is a start and a length in another table.
+
+A global state is a *row* of *components*, one for each node: its local state together with its
+*outbox*, the messages that it has in flight. An *inbox* is those of them that one receiver may get
+next. A *fact* is what the properties remember of a step, in their *memory*, and a *view* is what
+they compare of two nodes. A *miss* is a lookup of an entry that is not computed yet.
 """
 
 from __future__ import annotations

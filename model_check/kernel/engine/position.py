@@ -37,6 +37,7 @@ class SearchPosition:
     checked: list[int] = field(default_factory=list)
     """The number of states on which the global properties were checked."""
     global_violations: int = 0
+    """The stored states that violate a global property, which the figures leave out."""
 
     @property
     def is_violated(self) -> bool:

@@ -61,7 +61,7 @@ def least_image(tables: KernelTables, row: Int32s, least: Int32s) -> tuple[int, 
     """
     nodes = row.shape[0] - 1
     symmetry = tables.symmetry
-    smallest = 0x7FFFFFFF
+    smallest = 0x7FFFFFFF  # above every component
     for node in range(nodes):
         component = natural(row[node])
         if tables.least_images[component, 0] == UNKNOWN:

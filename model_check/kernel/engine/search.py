@@ -4,6 +4,10 @@ For each batch, every worker expands rows of its own partition into buffers (`ke
 tables are extended by what was missing; then every worker stores the rows that it owns
 (`insertion.insert`). Between these phases, all workers wait for each other, so none ever reads what
 another one writes. See `model_check.kernel.engine` for the whole picture.
+
+A *row* is a global state as a few numbers. Its successors are looked up in tables, which are filled
+on demand: a lookup without an entry is a *miss*. A violation is recorded as the *rank* of its
+property, the lowest of which is reported. A *beam* search expands only some states of each level.
 """
 
 from __future__ import annotations
@@ -172,6 +176,8 @@ class CompiledSearch(Generic[S, E, O, M, Q, H]):
             self._search()
             if found.stopped_by is None:
                 self._check_assumptions()
+                # Parents depend on the number of workers. So, unless a beam has skipped states,
+                # find all shortest runs, and report the first of them.
                 if self._at.is_violated and not self._at.skipped:
                     ancestors = self._ancestors()
         except WorkerLost:
@@ -200,6 +206,8 @@ class CompiledSearch(Generic[S, E, O, M, Q, H]):
         at = self._at
         count = len(self.partitions)
         places, owners = np.divmod(np.unique(at.violators), count)
+        # By level and partition: the place of the level's first row. Walk back from the level of
+        # the violating states, and keep the rows that have a successor among those kept before.
         starts = np.reshape(at.levels + at.first, (-1, count))
         depth = int(starts[:, owners[0]].searchsorted(places[0], "right")) - 1
         parts = [each.rows(places[owners == owner]) for owner, each in enumerate(self.partitions)]
@@ -236,6 +244,7 @@ class CompiledSearch(Generic[S, E, O, M, Q, H]):
     def _begin(self) -> None:
         """Store the initial state, or restore the checkpoint."""
         row, stabilizer = self.tables.canonical(self.tables.row(self._system.initial()))
+        # The stabilizer is the number of renamings that leave the state unchanged.
         if stabilizer < len(self._group):
             raise AsymmetryError("the nodes do not all start in the same state")
         if self._checkpointer is None or self._saved is None:
@@ -276,6 +285,8 @@ class CompiledSearch(Generic[S, E, O, M, Q, H]):
                     self._checkpointer.mark(at, found)
             if self._system.monitor.has_global_properties and at.is_violated:
                 self._global.check_level_again(at, level)
+            # The current level is the places from ``at.first`` to ``at.end`` of each partition. If
+            # nothing was stored beyond it, the search is complete.
             if at.end == self._stored():
                 return
             at.levels += at.first
@@ -289,6 +300,7 @@ class CompiledSearch(Generic[S, E, O, M, Q, H]):
         level: list[range | Int64s] = list(map(range, at.first, at.end))
         if beam is None:
             return level
+        # Each partition's share of the width, rounded up.
         width = -(-beam.width // len(self.partitions))
         for owner, states in enumerate(map(_array, level)):
             random = np.random.default_rng((beam.seed, self.found.depth, owner))

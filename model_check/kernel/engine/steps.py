@@ -81,6 +81,7 @@ class Steps(Generic[S, E, O, M, Q, H]):
         local_steps = self._values.system.local_steps(node, state, event)
         effects = [self._effect(node, state, step) for step in local_steps]
         facts = [self._values.facts.number(step.fact) for step in local_steps]
+        # Outcomes that differ only in their facts are *alternatives*; see `values.Alternatives`.
         alternatives: dict[Effect, list[Number]] = {}
         for effect, fact in zip(effects, facts, strict=True):
             alternatives.setdefault(effect, []).append(fact)
@@ -206,6 +207,8 @@ class Steps(Generic[S, E, O, M, Q, H]):
         original = self._by_kind(effects_of(int(locals_[0]), int(events[0])))
         afters = {kind.after: values.local_images[kind.after] for kind in original}
         sents = {kind.sent: values.sent_images[kind.sent] for kind in original}
+        # Check one renaming of each class that renames these values alike. Its effects must be the
+        # renamed ones, and their facts are recorded as the images of the original facts.
         chosen, classes = values.group.classes(locals_, events, *afters.values(), *sents.values())
         images: dict[Effect, list[Number]] = {kind: [] for kind in original}
         for number in chosen:

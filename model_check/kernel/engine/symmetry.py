@@ -81,6 +81,7 @@ class RenamingGroup:
             raise AsymmetryError(_NOT_CLOSED)
         self.origins: Int64s = np.argsort(points[:, :nodes])
         """By renaming and node, both from 0: the node that gets this node's name."""
+        # By renaming and k: whether it keeps the names of the first k + 1 nodes.
         fixes = np.logical_and.accumulate(self.origins == np.arange(nodes), axis=1)
         blocks = np.array([len(self), *fixes.sum(axis=0)], np.int64)
         self.tables = GroupTables(self.origins, self._words(), blocks, _swaps(points, nodes))
@@ -110,6 +111,8 @@ class RenamingGroup:
             rows = list(zip(*(each.tolist() for each in images), strict=True))
             places = {row: place for place, row in enumerate(dict.fromkeys(rows))}
             return [*map(rows.index, places)], np.array([places[row] for row in rows], np.int64)
+        # Combine the images of each renaming into one number, digit by digit. Before that would
+        # overflow, replace the numbers so far by their ranks.
         keys = np.zeros(len(self), np.int64)
         bound = 1
         for each in images:
@@ -124,6 +127,7 @@ class RenamingGroup:
         return first[order].tolist(), order.argsort()[inverse]
 
     def _words(self) -> Int32s:
+        """`GroupTables.words`. Generator 0 is the identity, so it is moved to the end of a word."""
         words = np.zeros((len(self), len(self.levels) + 1), np.int32)
         choices = np.arange(len(self))
         for column, level in enumerate(self.levels):
@@ -201,6 +205,7 @@ class Images:
 
     def _member(self, value: int) -> _Member:
         if value not in self._members:
+            # Apply the generators level by level, and rename each distinct value only once.
             found = np.array([value], np.int32)
             for level in self._group.levels:
                 is_one = len(found) == 1

@@ -3,6 +3,10 @@
 Local steps come from `model_check.kernel.engine.base_columns`, the transitions of components from
 `model_check.kernel.engine.derived`, and the results of properties from
 `model_check.kernel.engine.property_tables`.
+
+The compiled search cannot call Python, so it looks up each step in arrays, and records a *miss* if
+an entry is lacking. `Tables.fill` computes those. A *row* is a global state as numbers: for each
+node a *component*, its local state with its messages in flight; and then the properties' memory.
 """
 
 from __future__ import annotations
@@ -109,6 +113,7 @@ class Tables(Generic[S, E, O, M, Q, H]):
         least = np.empty_like(row)
         while True:
             count, kind, key = canonical(self.kernel_tables(), self._labelling, row, least)
+            # A count of 0 means one miss, which is returned. A large group records its misses.
             misses = take_misses(self._labelling) if count else np.array([[kind, key, 0]], np.int64)
             if not len(misses):
                 return least, count
@@ -204,6 +209,7 @@ class Tables(Generic[S, E, O, M, Q, H]):
             for column in vars(owner).values()
             if isinstance(column, GrowingArray | Lookup)
         ]
+        # -1 has all bits set, and so gives every milestone.
         others = self.milestones(-1), self._network.keeps_delivered, self._group.checksum
         return zlib.crc32(repr((columns, others)).encode())
 
@@ -232,6 +238,7 @@ class Tables(Generic[S, E, O, M, Q, H]):
         """Derive the requested entries, and fill in the base tables as far as that needs them."""
         while len(requests):
             self._make_room(len(requests))
+            # The slack bounds the rows and the misses that one request can add.
             slack = self._base.slack
             # Allocated in each round, since the slack may have grown in the last one.
             misses = np.empty((4 * max(len(requests), slack), 3), np.int64)

@@ -2,6 +2,11 @@
 
 Local states, messages, outboxes (what one node has in flight), facts, memories and views are
 numbered in the order in which they are first found. Compiled functions see nothing but the numbers.
+
+A *fact* is what the properties remember of a step, in their *memory*. A *view* is the part of a
+local state that properties of two nodes compare. The *image* of a value is that value with the
+nodes renamed, for symmetry reduction; a *generator* is one of the renamings that make up all others
+(`symmetry`).
 """
 
 from __future__ import annotations

@@ -47,8 +47,10 @@ class WorkerSetup:
 
     group: GroupShape
     owners: int
+    """The number of partitions."""
     batch: int
     room: int
+    """The rows that a worker's buffer holds for each owner."""
     keeps_delivered: bool
     forget: bool
     eager: bool
@@ -164,6 +166,7 @@ def predecessors_in(
             left = np.concatenate((result.left, left[setup.batch :]))
             for owner, count in enumerate(buffers.counts):
                 hits = targets.among(buffers.rows[owner, :count])
+                # A state's number is its place times the number of partitions, plus its partition.
                 found.append(buffers.parents[owner, hits].astype(np.int64) // setup.owners)
     return partition.rows(np.unique(np.concatenate(found)))
 

@@ -50,6 +50,7 @@ def fair_part(graph: MarkedGraph, conditions: Sequence[Streett]) -> MarkedGraph:
         of_edge = component[graph.sources]
         marks = np.zeros(graph.size, np.int64)
         np.bitwise_or.at(marks, of_edge, graph.marks)
+        # By edge: all marks that occur in its component.
         available = marks[of_edge]
         unfair = np.zeros(len(graph), np.bool_)
         for each in conditions:

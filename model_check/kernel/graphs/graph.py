@@ -64,6 +64,7 @@ class MarkedGraph:
         frontier = np.unique(goals)
         while len(frontier):
             reached[frontier] = True
+            # List the edges of all frontier states at once: each has a range of ``counts`` edges.
             counts = offsets[frontier + 1] - offsets[frontier]
             edges = np.repeat(offsets[frontier + 1] - counts.cumsum(), counts)
             found = reverse.targets[edges + np.arange(len(edges))]
@@ -104,6 +105,7 @@ def explore_graph(
     budget, deadline = budget.begun()
     states: Numbering[V] = Numbering()
     source = states.number(initial)
+    # Three numbers for each edge: its source, its target and its marks.
     edges = array("q")
     parents = array("q", [-1])
     stopped_by: str | None = None

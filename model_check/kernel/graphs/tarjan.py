@@ -27,6 +27,7 @@ def roots(offsets: IntVector, targets: IntVector) -> IntVector:
                 stack[height] = state
                 visited += 1
                 height += 1
+            # All its edges are done. If it is the root of a component, pop that; then return.
             if next_edge[state] == offsets[state + 1]:
                 while lowlink[state] == index[state] and root[state] < 0:
                     height -= 1

@@ -42,6 +42,7 @@ class DecisionDiagrams:
     def __init__(self, links: Sequence[LinkContents], check_budget: Callable[[], None]) -> None:
         self.links = links
         self._check_budget = check_budget
+        # By number: the level and the arcs. The first two are `NO_VECTORS` and `ALL_IDLE`.
         self._vertices: list[tuple[int, Arcs]] = [(len(links), ())] * 2
         self._numbers: dict[tuple[int, Arcs], Vectors] = {}
         self._relations: Numbering[tuple[int, LinkChange, Relation]] = Numbering()
@@ -213,6 +214,7 @@ class DecisionDiagrams:
         # All targets are closed under the later relations, and so is a union of them.
         images = self.links[level].images
         done = dict[Vectors, ContentSet]()
+        # Apply this level's relations to the contents that are new, until none is.
         while new := [(to, rest) for to, its in labels.items() if (rest := its & ~done.get(to, 0))]:
             done = labels
             for relation in here:
@@ -233,6 +235,8 @@ class DecisionDiagrams:
         level, arcs = self._vertices[vectors]
         counts: dict[int, int] = {}
         for target, label in arcs:
+            # An action of this link counts for each vector of the later links, and an action of a
+            # later link for each content of this one.
             here = self.links[level].actions[label], self.sizes[target]
             for part, times in (here, (self.actions[target], label.bit_count())):
                 for action, count in part.items():

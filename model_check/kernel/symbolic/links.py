@@ -71,6 +71,7 @@ class LinkContents:
                 for rest, losses in self._after_losses[content].items()
                 for after in self._changed(change, rest)
             ]
+            # For each content, the cheapest way comes last, and so is the one that the dict keeps.
             best = dict(sorted(ways, key=lambda way: _cost(way[1]), reverse=True))
         return min(best.values(), key=_cost)
 

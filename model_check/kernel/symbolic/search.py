@@ -196,6 +196,7 @@ class _SymbolicSearch(Generic[S, E, O, M, Q, H]):
                 return steps
 
     def _count(self, stored: _StoredControl, steps: list[ControlStep]) -> None:
+        """Bring the totals up to date with the states and transitions of one control state."""
         found = self._found
         diagrams = self._diagrams
         states = diagrams.sizes[stored.vectors]
@@ -223,6 +224,7 @@ class _SymbolicSearch(Generic[S, E, O, M, Q, H]):
         """Record a violation with a run to it. Without a run, it does not count."""
         found = self._found
         deadline = self._deadline
+        # This note stays only if the reconstruction is interrupted.
         found.notes.append(f"{violation.property} is violated, but no run to that was built")
         with deadline.finishing(REPLAY_GRACE), deadline.phase("reconstructing the run"):
             runs = (run_within(self._graph, each, control, last) for each in self._regions(control))

@@ -18,6 +18,7 @@ from model_check.proof.interpreter.machine import BranchPoint
 from model_check.proof.interpreter.terms import Sym
 from model_check.proof.solvers import missing
 
+# The bound on the numbers in further inputs, and the solver's effort for each.
 _LARGEST = 2**130
 _MILLISECONDS = 500
 
@@ -57,6 +58,9 @@ def _ways(branches: Iterable[BranchPoint]) -> list[Sym]:
 def _further_inputs(
     call: InterpretedCall, assumed: Callable[[], Sym], steps: Sequence[Arguments], *, is_small: bool
 ) -> Iterator[Arguments]:
+    """Yield inputs from z3 for the ways at branches that no step takes; one if there are no steps
+    at all.
+    """
     own = (it for it in call.machine.branches if is_small or is_users(it.line.file))
     missed = _ways(own)
     for arguments in steps if missed else ():

@@ -40,6 +40,7 @@ def path_lines(breach: RuleBreach) -> Iterator[str]:
     """Yield the lines that the last event of a counterexample runs. Those of helpers and of unused
     extensions are only listed by number."""
     hidden = [Path(os.__file__).parent, Path(__file__).parent]
+    # A server without features runs the extensions only to learn that they are off.
     idle = None if features_of(breach.config) else _CORE / "extensions"
     brief: dict[str, list[int]] = defaultdict(list)
     for line in breach.lines:

@@ -27,11 +27,14 @@ def law_of_regions(formula: Sym) -> Sym:
     }
     sums = {each: parts for each, parts in binders.items() if each.op == "total"}
     every, atoms = (_atoms(key, chain(*it.values())) for it in (binders, sums))
+    # ``named`` has the conditions such as ``k == 1``, with their server. The others cut regions.
+    # Beyond the limits, the law is simply true.
     named = {it: value for it in every if (value := only_value(key, it)) is not None}
     conditions = [it for it in dict.fromkeys(atoms) if it not in named]
     if len(conditions) > MOST_CONDITIONS or not all(it.is_bool for it in conditions):
         return TRUE
     laws = []
+    # Each sum is the share of the named servers, each counted once, plus that of each region.
     values = dict.fromkeys(sums, ZERO)
     is_other = TRUE
     for server in named.values():

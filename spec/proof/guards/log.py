@@ -77,6 +77,7 @@ def follower_splice_conflict(step: SymbolicStep) -> Expr:
     has_earlier = Exists(("Int",), lambda i: And(i < step.first_removed, conflicts(before, i)))
     is_first_conflict = And(conflicts(before, step.first_removed), Not(has_earlier))
     removes_rest = And(is_first_conflict, after.length <= last_new_index(request))
+    # A follower may also drop its log from ``prev_log_index`` on, if the term there differs.
     removes_from_mismatch = And(
         Equal(step.first_removed, prev_log_index(request)),
         Distinct(entry_term(before.at(step.first_removed)), prev_log_term(request)),
