@@ -51,6 +51,7 @@ func start(cluster Cluster) (Adapter, error) {
 		byID[id] = s
 		hasPreVote = hasPreVote || s.config.PreVote
 	}
+	// The settings that decide the capabilities are the same for all servers, except for PreVote.
 	adapter := byID[1].declarations(hasPreVote)
 	adapter.Settings = o.declared
 	adapter.SimulationSpeed = 60_000
@@ -159,6 +160,7 @@ func (s *server) dispatch(event Event) {
 		s.heartbeatTimeout()
 	case "contact_lost":
 		s.loseContact()
+	// The library has one timer for both.
 	case "quorum_check", "transfer_timeout":
 		s.leaderTimeout()
 	case "lease_expired":

@@ -41,6 +41,7 @@ var (
 		"A leader sends each member a heartbeat every HeartbeatTick ticks. It may send more for other reasons.")
 )
 
+// isFromLeader reports whether the call has delivered a request of a leader that is not outdated.
 func (o *observation) isFromLeader() bool {
 	isRequest := o.kind == pb.MsgApp || o.kind == pb.MsgHeartbeat || o.kind == pb.MsgSnap
 	return isRequest && (o.term > o.before.term || o.term == o.before.term && !o.before.leads())
@@ -97,9 +98,12 @@ func (s *server) checkTimer(o *observation) {
 		s.out.ElectionTimer = "reset"
 	}
 	switch {
+	// The timer must restart when a tick deposes a leader, and when a server becomes the leader.
 	case o.isTick && o.before.leads() && !o.after.leads(), o.after.leads() && !o.keepsRole():
 		s.require(electionTimer, o.resetsTimer, "the timer keeps running")
+	// These may reset it or not.
 	case o.isTick, !o.keepsRole(), o.kind == pb.MsgHup, o.before.transferee != o.after.transferee:
+	// A negative kind is a call without a message, such as Advance.
 	case o.before.leads(), o.kind < 0, raft.IsLocalMsg(o.kind):
 		s.require(electionTimer, !o.resetsTimer, "the timer is reset without a cause")
 	}
@@ -108,6 +112,7 @@ func (s *server) checkTimer(o *observation) {
 func (s *server) checkAnswer(o *observation) {
 	kind := choose(o.kind == pb.MsgHeartbeat, pb.MsgHeartbeatResp, pb.MsgAppResp)
 	commit := uint64(0)
+	// An earlier answer that still waits for a Ready may stand for a new one.
 	if m := s.pending(o, kind, o.from); m != nil && o.lastSent(kind, o.from) == nil {
 		o.sent = append(o.sent, pass(m))
 	}
@@ -118,6 +123,7 @@ func (s *server) checkAnswer(o *observation) {
 	}
 	s.require(answersLeader, o.lastSent(kind, o.from) != nil, "%v gets no answer", o.kind)
 	s.require(answersLeader, o.after.commit >= commit, "the commit index is %d, not %d", o.after.commit, commit)
+	// Entries up to the commit index match without a comparison of terms.
 	matches := o.kind == pb.MsgApp && (o.index <= o.before.commit || o.logTerm > 0 && s.termAt(o.index) == o.logTerm)
 	s.require(answersLeader, !matches || o.grants(kind), "an append after the matching entry %d is rejected", o.index)
 	if o.kind == pb.MsgApp && o.grants(kind) {
@@ -178,6 +184,7 @@ func (s *server) checkCampaign(o *observation) {
 func (s *server) checkVoteRequests(o *observation) {
 	isPreVote := o.after.RaftState == raft.StatePreCandidate
 	isTransfer := o.kind == pb.MsgTimeoutNow
+	// A pre-candidate that campaigns again keeps its role and term, so only its messages show that.
 	if !isPreVote && o.after.RaftState != raft.StateCandidate || o.keepsRole() && (o.kind != pb.MsgHup || len(o.sent) == 0) {
 		return
 	}
@@ -200,14 +207,18 @@ func (s *server) checkVote(o *observation) {
 	if o.kind == pb.MsgPreVote {
 		reply = pb.MsgPreVoteResp
 	}
+	// The log is empty, or all in a snapshot.
 	if lastTerm == 0 {
 		lastTerm = s.inMemory().Base().Term
 	}
+	// With CheckQuorum, a server that has a recent leader ignores candidates, except in a transfer.
 	mayIgnore := s.config.CheckQuorum && (s.inContact() || o.after.leads()) && !o.isTransfer
 	isUpToDate := o.logTerm > lastTerm || o.logTerm == lastTerm && o.index >= o.after.last
 	canAnswer := isUpToDate || o.after.term > 0 // a refusal has the server's term, and 0 marks a local message
 	isDue := choose(o.term < o.before.term, o.kind == pb.MsgPreVote, !mayIgnore && canAnswer)
 	s.require(answersVotes, !isDue || o.lastSent(reply, o.from) != nil, "%v of server %d gets no answer", o.kind, o.from)
+	// It is free to vote in a later term, or in its own if it has neither a leader nor another
+	// vote.
 	isFree := o.term > o.before.term && !mayIgnore ||
 		o.term == o.before.term && o.kind == pb.MsgVote && o.before.Lead == raft.None && (o.before.vote == raft.None || o.before.vote == o.from)
 	s.require(grantsVotes, !isFree || !isUpToDate || o.grants(reply), "%v of server %d is not granted", o.kind, o.from)
@@ -216,6 +227,7 @@ func (s *server) checkVote(o *observation) {
 // checkCount checks a candidate or a pre-candidate that gets a reply to its current request.
 func (s *server) checkCount(o *observation) {
 	term := o.before.term
+	// A granted pre-vote has the term that the election would get.
 	if o.kind == pb.MsgPreVoteResp && !o.isRejection {
 		term++
 	}
@@ -229,6 +241,8 @@ func (s *server) checkCount(o *observation) {
 	canWin := hasQuorum(members, func(id uint64) bool { isGranted, hasReplied := o.votes[id]; return isGranted || !hasReplied })
 	hasWon := hasQuorum(members, func(id uint64) bool { return o.votes[id] })
 	s.require(countsVotes, hasWon || !canWin || o.keepsRole(), "the candidacy ends with the votes %v", o.votes)
+	// It becomes a follower exactly if it cannot win. Having won, it may only wait for its own
+	// vote, which counts once it is stored.
 	s.require(countsVotes, canWin == (o.after.RaftState != raft.StateFollower) && !(hasWon && o.votes[s.config.ID] && o.keepsRole()),
 		"the server is in %v with the votes %v", o.after.RaftState, o.votes)
 }

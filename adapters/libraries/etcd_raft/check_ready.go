@@ -90,6 +90,7 @@ func (s *server) checkSharing(ready raft.Ready) {
 
 // checkClipped checks that appending to some entries would not overwrite the unstable log.
 func (s *server) checkClipped(entries []pbEntry) {
+	// Only a slice with spare capacity can. isBefore36 marks the library's versions before 3.6.
 	if count := len(entries); 0 < count && count < cap(entries) && !isBefore36 {
 		_, later := split(s.unstable().entries, lastIndex(entries))
 		s.require(ownedEntries, len(later) == 0 || &later[0] != &entries[:count+1][count],
@@ -101,6 +102,7 @@ func (s *server) checkCommitted(entries []pbEntry) {
 	limit := s.config.MaxCommittedSizePerReady
 	size := encodedSize(entries)
 	applying := uint64(0)
+	// That is the library's default.
 	if limit == 0 {
 		limit = s.config.MaxSizePerMsg
 	}

@@ -4,7 +4,7 @@
 // The checks run after every call of a node that the checker raft-ref drives. An observation is
 // that call, with the node's state before and after it and the messages that it has sent. The
 // monitor keeps its own count of the appends in flight. require reports a broken promise to
-// raft-ref.
+// raft-ref. isBefore36 marks the library's versions before 3.6, which promise less.
 
 package main
 
@@ -103,11 +103,14 @@ func (s *server) checkReplication(o *observation) {
 			continue
 		}
 		old, wasMember := o.before.member(id).Progress, o.before.member(id).exists
+		// A new leader or a new member has no earlier Progress, so the step begins from a fresh
+		// one.
 		if !wasMember || !o.keepsLeading() {
 			s.require(progressStates, !wasMember || progress.Next >= o.before.last, "a new leader begins with Next %d for server %d", progress.Next, id)
 			old = tracker.Progress{Next: progress.Next, RecentActive: !wasMember}
 		}
 		step := followerStep{observation: o, id: id, old: old, new: progress}
+		// A report of the application, such as MsgUnreachable, has no term.
 		if o.from == id && (o.term == 0 || o.term == o.after.term) {
 			step.input = o.kind
 		}
@@ -124,6 +127,7 @@ func (s *server) checkReplication(o *observation) {
 func (s *server) noteMergedEntries(f followerStep) {
 	previous := f.old.Next - 1
 	isOwnAppend := func(m pbMessage) bool { return carriesEntries(m, f.id) && get(m.Index) == previous }
+	// That is so if Next has grown, and neither an acknowledgement nor a new append explains it.
 	if f.old.State != tracker.StateReplicate || f.new.Next <= f.old.Next || f.new.Match > previous || slices.ContainsFunc(f.sent, isOwnAppend) {
 		return
 	}
@@ -188,6 +192,7 @@ func (f followerStep) transition() (state tracker.StateType, lowest, highest uin
 	old, next := f.old, f.old.Next
 	state = old.State
 	isNew := f.isAck() && f.index > old.Match
+	// After a snapshot, replication resumes if the log has the entry after the acknowledged one.
 	reconnects := f.index+1 >= f.after.first
 	if isBefore36 {
 		reconnects = f.index >= old.PendingSnapshot
@@ -203,6 +208,7 @@ func (f followerStep) transition() (state tracker.StateType, lowest, highest uin
 		next = f.index + 1
 	case f.isAck():
 		next = max(next, f.index+1)
+	// A MsgAppResp is a rejection here, since the case above has taken the acknowledgements.
 	case state == tracker.StateReplicate && (f.input == pb.MsgUnreachable || f.input == pb.MsgAppResp && f.index > old.Match),
 		state == tracker.StateSnapshot && f.input == pb.MsgSnapStatus && f.isRejection:
 		state = tracker.StateProbe
@@ -219,6 +225,7 @@ func (s *server) checkFlow(f followerStep, open flow) flow {
 	state := f.new.State
 	window := s.config.MaxInflightMsgs
 	switch {
+	// A new State begins a new count. In StateProbe, so does whatever allows another probe.
 	case state != f.old.State, state == tracker.StateProbe && (f.isReply() || f.kind == pb.MsgBeat || f.input == pb.MsgUnreachable):
 		open = flow{}
 	case f.isAck():
@@ -259,6 +266,8 @@ func (s *server) checkFlow(f followerStep, open flow) flow {
 
 // owesEntries reports whether a follower must get entries without waiting for a reply or a heartbeat.
 func (s *server) owesEntries(f followerStep, open flow) bool {
+	// Not while appends are in flight, if it needs a snapshot or has all entries, or if the leader
+	// has no vote.
 	if len(open.appends) > 0 || f.new.Next < f.after.first || f.new.Next > f.after.last || !f.after.isVoter(s.config.ID) {
 		return false
 	}

@@ -72,6 +72,7 @@ func (s *server) checkRequests(o *observation) {
 	}
 	s.checkAppended(o, s.entriesAfter(o.before.last))
 	s.checkTransfer(o)
+	// Voters[1] has the outgoing voters of a joint configuration.
 	if o.kind == pb.MsgBeat && len(s.tracker().Voters[1]) > 0 {
 		s.checkJoint(&o.after)
 	}
@@ -94,6 +95,7 @@ func (s *server) checkAppended(o *observation, appended []pbEntry) {
 		s.require(oneChange, changes <= 1, "%d changes are unapplied", changes)
 	}
 	isMember := o.before.member(s.config.ID).exists
+	// A leader takes proposals unless it is removed, or transfers its leadership.
 	isOpen := isMember && o.before.transferee == raft.None
 	limit, size := s.config.MaxUncommittedEntriesSize, dataSize(appended)
 	exceeds := func(tail, size uint64) bool { return limit > 0 && tail > 0 && size > 0 && tail+size > limit }
@@ -113,6 +115,8 @@ func (s *server) checkAppended(o *observation, appended []pbEntry) {
 		tail := dataSize(s.entriesAfter(o.before.applied))
 		s.require(maxUncommitted, exceeds(tail, o.size), "%d bytes are dropped after %d, and the limit is %d", o.size, tail, limit)
 	}
+	// The library may count a dropped change as pending until the index that it would have had is
+	// applied. Only after that must it accept a valid one.
 	if isOpen && o.hasChange && len(appended) == 0 {
 		s.monitor.dropped = max(s.monitor.dropped, o.before.last+max(o.count, 1))
 	} else if o.isValidChange && len(appended) > 0 && o.before.applied >= s.monitor.dropped {
@@ -170,6 +174,7 @@ func (s *server) checkStatus() {
 		}
 	})
 	s.require(statusIsCurrent, visits == len(actual.Progress), "WithProgress visits %d of %d members", visits, len(actual.Progress))
+	// If Status shared these maps with the node, this would change the node.
 	clear(config.Voters[0])
 	clear(config.Voters[1])
 	clear(config.Learners)

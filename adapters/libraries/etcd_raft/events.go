@@ -34,6 +34,7 @@ var customEvents []customEvent
 
 func init() { customEvents = eventTable }
 
+// Each row has the declaration, the standard event that it needs or "", and the implementation.
 var eventTable = []customEvent{
 	{CustomEvent{Name: "Campaign", Like: "election_timeout", Description: "the application asks for an election"},
 		"", func(s *server, _ Event) { s.campaign() }},

@@ -91,6 +91,8 @@ func (s *server) proposeChange(change pb.ConfChangeI) {
 	}
 }
 
+// isValid reports whether a leader must accept a change: it leaves a joint configuration exactly if
+// there is one, and neither a change nor an entry of an earlier term waits to be applied.
 func (s *server) isValid(change pb.ConfChangeI) bool {
 	isPending := func(entry pbEntry) bool { return isChange(entry) || get(entry.Term) < s.current.term }
 	isJoint, leaves := len(s.lastMembers().Outgoing) > 0, len(change.AsV2().Changes) == 0
@@ -110,6 +112,8 @@ func (s *server) changeTo(wanted Members, context []byte) pb.ConfChangeI {
 		single = changeV1(changeTypes[each.To], each.ID, context)
 		change.Changes = append(change.Changes, single.AsV2().Changes...)
 	}
+	// A joint change must begin from the old voters, and a simple one may concern only one server.
+	// Without any difference, the change is the empty one, which leaves a joint configuration.
 	switch count, isJoint := len(change.Changes), len(wanted.Outgoing) > 0; {
 	case isJoint && count > 0 && slices.Equal(kit.Union(wanted.Outgoing), old.Voters):
 		change.Transition = set(s.jointTransition(count))

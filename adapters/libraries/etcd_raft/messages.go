@@ -51,6 +51,7 @@ func (s *server) annotationOf(m pbMessage, received uint64) (noted annotation) {
 	case pb.MsgApp:
 		if slices.ContainsFunc(m.Entries, isChange) {
 			source := s.inMemory()
+			// A compaction during this call has discarded the entries that were sent.
 			if get(m.Index) < source.Base().Index && s.beforeRace != nil {
 				source = *s.beforeRace
 			}
@@ -95,6 +96,7 @@ func (s *server) deliver(payload string) {
 	if err != nil || size <= 0 || unmarshal(data[size:], m) != nil {
 		panic(AdapterError("this adapter has not made the payload " + payload))
 	}
+	// A follower's read begins a new round at the leader.
 	if get(m.Type) == pb.MsgReadIndex && s.leads() {
 		s.reads.round++
 	}

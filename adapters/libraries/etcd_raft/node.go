@@ -3,7 +3,9 @@
 // a time.
 //
 // A Node has a goroutine, which selects among its callers. It gets one call at a time, and runs
-// until it is idle, so that it never has a choice.
+// until it is idle, so that it never has a choice. spawn runs a function on a new goroutine until
+// all are blocked, and returns a pointer to whether it has returned. require reports a broken
+// promise of the library's documentation.
 
 package main
 
@@ -248,5 +250,6 @@ func (n threadedNode) stop() {
 		inner.TransferLeadership(ctx, 1, 2)
 		return ctx.Err()
 	})
+	// These are more ticks than the Node's channel for them holds.
 	s.require(tickReturns, *spawn(func() { repeat(300, inner.Tick) }), "Tick blocks at a busy Node")
 }

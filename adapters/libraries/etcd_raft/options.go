@@ -76,6 +76,7 @@ func (o *options) number(s setting) uint64 {
 // read declares a setting, and returns its value at this server.
 func read[T comparable](o *options, s setting, expected string, parser func(string) (T, error)) T {
 	var zero T
+	// This version of the library lacks the setting. It is not declared, and must be left off.
 	if s.isMissing || s.name != "" && !setField(o.config, s.name, zero) {
 		text := o.cluster.Value(Setting{Option: s.option, Default: s.standard}, o.id)
 		if parse(o, s.option, text, expected, parser) != zero {

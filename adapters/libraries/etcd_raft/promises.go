@@ -202,6 +202,7 @@ func (s *server) observe(c call, work func() error) error {
 	if isMarked {
 		*elapsed = 0
 	}
+	// The call has blocked at a Node and was given up, so there is nothing to check.
 	if errors.Is(o.err, context.Canceled) {
 		return o.err
 	} else if !errors.Is(o.err, raft.ErrProposalDropped) && !errors.Is(o.err, raft.ErrStepPeerNotFound) {

@@ -71,6 +71,8 @@ func (s *server) untilStop(work func()) {
 		if !s.failure.hasError {
 			return
 		}
+		// After an error, the library must panic. A mistake of the adapter is no such stop, and is
+		// passed on.
 		switch cause, last := protocol.Recovered(recover()), s.failure; cause.(type) {
 		case AdapterError:
 			panic(cause)

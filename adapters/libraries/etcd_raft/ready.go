@@ -41,6 +41,8 @@ const maxIdleReadys = 50
 
 // settle does all work that need not wait for "persist" or "apply_turn".
 func (s *server) settle() {
+	// idle counts the Readys since the last one with a new committed entry, whose index is
+	// handedOut.
 	for idle, handedOut := 0, uint64(0); idle < maxIdleReadys; {
 		s.annotateNewMessages(0)
 		switch {
@@ -134,6 +136,7 @@ func (s *server) writeFor(m pbMessage) write {
 	u := update{hard, snapshotIn(m), slices.Clip(m.Entries)}
 	responses := slices.Clip(responsesIn(m))
 	isCommitAlone := len(responses) == 0 && get(m.Term) == s.durable.Term && voteIn(m) == s.durable.Vote
+	// Nothing waits for such a HardState, so with this setting the application never stores it.
 	if s.losesUnsynced && len(responses) == 0 {
 		u.hard = pass[pb.HardState](nil)
 	}
@@ -197,6 +200,7 @@ func (s *server) completeWrite() {
 func (s *server) advance(ready raft.Ready) {
 	if committed := ready.CommittedEntries; len(committed) > 0 {
 		s.applyQueue = append(s.applyQueue, pass(&pb.Message{Entries: committed}))
+		// By the settings, commands or even changes may be applied only after Advance.
 		if !s.defersChanges && (!s.advancesEarly || slices.ContainsFunc(committed, isChange)) {
 			s.applyAll()
 		}
@@ -215,6 +219,7 @@ func (s *server) applyAll() {
 func (s *server) applyNext() {
 	m := s.applyQueue[0]
 	s.applyQueue = s.applyQueue[1:]
+	// A snapshot has replaced these entries meanwhile. They are only reported, if at all.
 	if len(s.overtaken) > 0 {
 		s.out.Applied = append(s.out.Applied, s.overtaken[0]...)
 		s.overtaken = s.overtaken[1:]

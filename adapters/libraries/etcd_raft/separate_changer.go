@@ -30,6 +30,7 @@ func (s *server) checkChanger(random *rand.Rand) {
 	current := emptyTracker()
 	servers := 2 + random.Uint64N(12)
 	kinds := []pb.ConfChangeType{pb.ConfChangeRemoveNode, pb.ConfChangeAddLearnerNode, pb.ConfChangeUpdateNode, unknownChange}
+	// Additions are the likeliest, so that the configuration grows.
 	kinds = append(kinds, slices.Repeat([]pb.ConfChangeType{pb.ConfChangeAddNode}, int(servers))...)
 	for range 30 {
 		change := &pb.ConfChangeV2{}
@@ -75,6 +76,7 @@ func (s *server) checkChange(old tracker.ProgressTracker, change *pb.ConfChangeV
 		isValid = isJoint
 		next.Config, next.Progress, err = c.LeaveJoint()
 	default:
+		// This is the number of voters that only one of the two sets has.
 		differing := 2*len(kit.Union(members.Voters, expected.Voters)) - len(members.Voters) - len(expected.Voters)
 		isValid = isValid && differing <= 1
 		next.Config, next.Progress, err = c.Simple(change.Changes...)

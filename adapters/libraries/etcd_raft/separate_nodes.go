@@ -4,7 +4,8 @@
 //
 // Each test makes separate nodes, and discards them. A server of the cluster runs the tests as an
 // event, and its require reports a broken promise to raft-ref. get, set and pass convert protobuf
-// values for any version of the library.
+// values for any version of the library. patience is the number of election timeouts that the
+// library gets where its documentation sets no limit, and isBefore36 marks its versions before 3.6.
 
 package main
 
@@ -118,6 +119,8 @@ func (s *server) checkValidation() {
 	refuses("HeartbeatTick", 0)
 	refuses("ElectionTick", shortHeartbeat)
 	refuses("MaxInflightMsgs", 0)
+	// That is just below MaxSizePerMsg. The next ones are a lease without CheckQuorum, and an index
+	// beyond the log.
 	refuses("MaxInflightBytes", 4095)
 	refuses("ReadOnlyOption", raft.ReadOnlyLeaseBased)
 	refuses("Applied", 2)
@@ -125,6 +128,7 @@ func (s *server) checkValidation() {
 	if !isBefore36 {
 		refuses("ID", uint64(math.MaxUint64))
 	}
+	// These commit indexes lie before the snapshot, and beyond the log.
 	for _, commit := range []uint64{1, 3} {
 		disk := initialImage([]uint64{1}, Position{Index: 2, Term: 1})
 		disk.Commit = commit
@@ -359,6 +363,7 @@ func (s *server) checkMemory() {
 		}
 		return len(encoding(nodes[0].RawNode)) + len(encoding(nodes[1].RawNode))
 	}
+	// A buffer may grow once. A leak grows in both periods.
 	first, middle, last := sizeAfter(4), sizeAfter(12), sizeAfter(12)
 	s.require(boundedMemory, middle <= first || last <= middle, "the fields of the nodes grow with each request")
 }

@@ -38,6 +38,7 @@ type storageModel struct {
 
 func (s *server) checkMemoryStorage(random *rand.Rand) {
 	m := storageModel{server: s, actual: raft.NewMemoryStorage(), log: []pbEntry{commandEntry("")}}
+	// anyIndex draws from two below the base to two beyond the last entry, but at least 1.
 	anyIndex := func() uint64 { return max(m.base+random.Uint64N(m.last()-m.base+5), 3) - 2 }
 	for term := uint64(1); term < 40 && len(s.out.Broken) == 0; term++ {
 		held := m.read(anyIndex(), random.Uint64N(4), random.Uint64N(50))

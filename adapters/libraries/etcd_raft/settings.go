@@ -43,6 +43,7 @@ type settings struct {
 }
 
 const (
+	// These are lists of values to draw from, separated by spaces. A repeated value is likelier.
 	mebibyte = " 1048576 "
 	often    = "true true true false"
 	half     = "true false"
@@ -103,6 +104,7 @@ func (s *settings) readLimits(o *options) {
 		draw: either("0 0 0 1 6 12", "0"+mebibyte), fixed: either("0 0 12", "0 0"+mebibyte)})
 	o.number(setting{option: "max_inflight_msgs", name: "MaxInflightMsgs", standard: "256", etcd: "512",
 		draw: either("1 2 3 4 256", "2 256 300 8192"), fixed: either("4 2 256 1 3", "8192 2 300")})
+	// The fixed values go to the servers in turn. Every third has a limit just above one message.
 	fixed := ""
 	for id := uint64(1); id <= uint64(len(s.nodes)); id += 3 {
 		size, _ := parseNumber(o.cluster.Value(message.declaration(), id))

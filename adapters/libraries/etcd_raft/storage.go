@@ -133,6 +133,7 @@ func (s storage) createSnapshot(machine stateMachine) {
 func (s *server) readBack(index uint64) {
 	base, last := kit.Must(s.storage.FirstIndex())-1, kit.Must(s.storage.LastIndex())
 	first := Position{Index: base, Term: kit.Must(s.storage.Term(base))}
+	// The start of the log has moved, so all of it is read again.
 	if index <= base || first != s.stable.Base() {
 		written := s.written.View()
 		index, s.stable = base, written.WithSnapshot(kit.Snapshot{Index: base, Term: first.Term, Members: written.MembersAt(0)})

@@ -28,6 +28,7 @@ func (s *server) electionTimeout() {
 	elapsed := s.electionElapsed()
 	*elapsed = patience * electionTicks
 	s.tick(pb.MsgHup)
+	// If no election has begun, the counter must not stay at its artificial value.
 	*elapsed = min(*elapsed, electionTicks)
 }
 
@@ -107,6 +108,7 @@ func (s *server) leaderTimeout() {
 	if s.hasLeases {
 		s.reads.checked = s.reads.round
 	}
+	// The tick completes the election timeout, and leaves the heartbeat's counter at 0.
 	*s.electionElapsed(), *s.heartbeatElapsed() = electionTicks-1, -1
 	s.tick(pb.MsgCheckQuorum)
 }

@@ -65,6 +65,8 @@ func (node *life) enter(site string, least time.Duration, act func()) {
 	mu.Lock()
 	node.observe()
 	node.callsDuringRaise++
+	// A heartbeat's handler is raising the term, and this call may be another goroutine's. Such a
+	// condition marks the run, so that known bugs can be told apart.
 	if node.termRaisers > 0 && node.callsDuringRaise > 1 {
 		noteCondition("concurrent heartbeat")
 	}
@@ -108,6 +110,7 @@ func (node *life) provoke(name string) time.Duration {
 		return 0
 	}
 	pause, downtime := node.units(0.01, pick(0.1, 0.5, 2)), node.units(0, 2)
+	// isRewritten is set after Restore or RecoverCluster, when clients make no more random calls.
 	if chance(0.6) && !node.isRewritten {
 		node.callAll()
 	}
@@ -138,6 +141,7 @@ func (node *life) write(site string, act func()) {
 	var latency time.Duration
 	node.awaitDisk(site)
 	locked(func() {
+		// Writes at the same virtual instant belong together, so a crash may be aimed between them.
 		if node.wroteAt.Equal(time.Now()) {
 			node.splits(node.wrote + ", " + site)
 		}
@@ -165,12 +169,14 @@ func (node *life) failure(method string, isPart bool) error {
 		return node.fail(method)
 	}
 	rate := node.local.failure
+	// That error would trigger a known bug, which most runs leave out.
 	if node.avoidsKnownBugs && isPart && method == "StoreLogs" {
 		return nil
 	}
 	if node.hasStoreErrors && !node.isFaultFree && isPart || node.isRecovering {
 		rate = 0.15
 	}
+	// Before NewRaft, only RecoverCluster gets errors, and not the calls that prepare the stores.
 	if node.raft == nil && !node.isStarting && !node.isRecovering || !chance(rate) {
 		return nil
 	}

@@ -32,6 +32,7 @@ type claims struct {
 // checkSent checks an outgoing request against the log and the commit index that its sender had in
 // the request's term.
 func (node *life) checkSent(sent *exchange) {
+	// tip is the last entry that the leader of that term has created, and so the end of its log.
 	if tip := node.tips[sent.term]; sent.method == appendEntries || sent.isSnapshot {
 		if sent.last.term > sent.term || tip != nil && !(tip.extends(sent.last) && tip.extends(sent.previous)) {
 			node.report("APPEND-TRUTHFUL", "sends-from-other-log", "sends %v in term %d, in which its log was another", sent.last, sent.term)
@@ -71,6 +72,7 @@ func (node *life) checkTarget(server int) {
 	case statusOf(server, members) != voter && !slices.Contains(node.namedTargets, server):
 		node.reportTransfer("target-no-voter", "sends TimeoutNow to server %d, which is no voter", server)
 	case node.disks[server].holds(end):
+	// All that the target lacks may be due to its addition, which is the leader's last entry.
 	case end.index == changed && node.created[end] != nil && statusOf(server, node.created[end].previous.members) == absent:
 		node.reportSymptom("TRANSFER-TARGET", "new-target-behind", "new member", "sends TimeoutNow to server %d, which it has just added, and which lacks %v", server, end)
 	default:
@@ -104,6 +106,7 @@ func (node *life) checkStored(log *raft.Log) {
 		node.checkDeleted(old)
 	}
 	if known := node.created[pos]; known != nil {
+		// No request has brought it this entry, so it has created the entry too.
 		if pos.index > 1 && !node.received[pos] {
 			node.checkLeader(known)
 		}
@@ -141,6 +144,7 @@ func (node *life) checkLeader(added *entry) {
 		node.report("ElectionSafety", "second-leader-appends", "creates %v as leader, but server %d leads that term", added.position, leader)
 	case !isKnown && node.ownVote < added.term && statusOf(node.server, added.previous.members) == voter:
 		node.report("VOTE-REQUEST-DURABLE", "leads-before-vote-stored", "leads term %d, but has not stored its own vote", added.term)
+	// The entry was committed in committedBy at the latest, so any later leader must have it.
 	case !isKnown && added.term > last.committedBy && !added.extends(last.position):
 		node.report("LeaderCompleteness", "leads-without-committed", "leads term %d without %v, which is committed", added.term, last.position)
 	}

@@ -150,6 +150,7 @@ func (node *life) apply(command string, timeout time.Duration) (raft.ApplyFuture
 func (node *life) barrier() error {
 	timeout := node.drawTimeout()
 	future, err := ask(node, "Barrier", timeout, func() raft.Future { return node.raft.Barrier(timeout) })
+	// Only the directed runs (scenarios.go) make this check.
 	if indexed, hasIndex := future.(raft.IndexFuture); err == nil && hasIndex && node.scenario != undirected {
 		locked(func() { node.checkBarrier(indexed.Index()) })
 	}
@@ -272,6 +273,7 @@ func (node *life) getAsLeader() error {
 	locked(func() { _, changed = node.disk.members() })
 	_, err := ask(node, "VerifyLeader", 0, node.raft.VerifyLeader)
 	locked(func() {
+		// The read is answered only if neither the term nor the members have changed meanwhile.
 		if _, index := node.disk.members(); err == nil && !node.isDown && node.raft.CurrentTerm() == term && index == changed {
 			op.isUnconfirmed = !node.checkConfirmed(members, int(op.Invoked), began)
 			node.answerRead(op, "after VerifyLeader")
@@ -292,6 +294,8 @@ func (node *life) checkConfirmed(members raft.Configuration, line int, began tim
 		}
 		return found
 	}
+	// node.answers has each peer's last accepted request. One that was sent after the call began
+	// confirms the leader. One that has only returned since then does not.
 	sent := func(e exchange) bool { return e.line > line }
 	returned := func(e exchange) bool { return !e.returned.Before(began) }
 	voters := votersOf(members)

@@ -114,6 +114,7 @@ func newCluster(f features, s settings) *cluster {
 	c.removedAt = make([]uint64, len(c.lives))
 	c.network = newNetwork(c, len(c.lives), unit)
 	c.created = map[position]*entry{}
+	// Index 0 has an empty entry, with which every log begins.
 	c.committed = []*entry{{}}
 	c.creators = map[uint64]int{}
 	c.tips = map[uint64]*entry{}
@@ -133,6 +134,8 @@ func (c *cluster) bootstrap() {
 		record("cluster", `"voters":%s,"changes":"on_append","bootstrap":1`, asJSON(votersOf(first)))
 	})
 	for server := range c.lives {
+		// With the setting "one", only server 0 is bootstrapped, and the others learn the members
+		// from it.
 		if server == 0 || server < c.voters && c.bootstrapKind != "one" {
 			c.start(server, first)
 		} else {
@@ -212,6 +215,7 @@ func (node *life) run(members raft.Configuration) {
 			return raft.RecoverCluster(&config, newMachine(node), logs, stable, snapshots, link, *forced)
 		})
 	}
+	// Every eighth start also checks GetConfiguration.
 	if copied := config; node.number%8 == 0 {
 		found, err := raft.GetConfiguration(&copied, newMachine(node), logs, stable, snapshots, link)
 		locked(func() {
@@ -270,6 +274,7 @@ func (node *life) crash(downtime time.Duration) {
 		node.report("VOTE-STORED-WITH-TERM", "torn-vote", "crashes with the term of a new vote and the candidate of the last one on its disk")
 	}
 	node.isDown = true
+	// The next start may load any stored snapshot, also one that this life has not used.
 	for _, stored := range node.disk.snapshots {
 		node.disk.use(stored, true)
 	}
@@ -324,6 +329,7 @@ func (c *cluster) monitor() {
 				node.observe()
 				switch {
 				case !c.isUp(server) || node.isAskedToStop || node.delayed > 0:
+				// It has shut itself down, as a removed leader does.
 				case node.isStopping:
 					node.checkAbandoned()
 					node.noteRemoval()

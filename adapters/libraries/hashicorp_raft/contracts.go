@@ -146,6 +146,7 @@ func (node *life) checkLogStore(name string) {
 				model.store(log)
 			}
 		} else {
+			// Delete a prefix, as a compaction does, or a suffix, as a truncation does.
 			first, last := model.first, model.first+uint64(random.Intn(len(model.log)))
 			if chance(0.5) {
 				first = last

@@ -52,6 +52,7 @@ func (node *life) restoreBackup() {
 	var done <-chan error
 	locked(func() {
 		noteCondition("restore")
+		// The backup's index lies before the end of the log, at it, or beyond it.
 		meta.Index = uint64(pick(1, float64(end), float64(end+20)))
 		stops = node.hasShutdowns && chance(0.3)
 		node.expectError("Restore", "a snapshot that is shorter than its Size", func() raft.Future {
@@ -159,6 +160,8 @@ func (c *cluster) awaitState(promised promise, members raft.Configuration, value
 				node.breaks(promised, "state", "has the state %v instead of %v", node.machine.Values, expected)
 			}
 		}
+		// The write that follows may change them, so the second comparison is only among the
+		// servers.
 		values = nil
 		return true
 	}

@@ -86,6 +86,7 @@ func (node *life) commit(pos position) *entry {
 		node.report("StateMachineSafety", "commits-invented-entry", "takes %v for committed, which no leader has stored", pos)
 		return nil
 	}
+	// Walk back to the known committed log. The entry that is reached must be a part of it.
 	var added []*entry
 	known := last
 	for ; known.index >= uint64(len(node.committed)); known = known.previous {

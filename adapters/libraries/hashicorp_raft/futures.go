@@ -101,6 +101,7 @@ func (node *life) shutDown(downtime time.Duration) {
 			node.crash(0)
 		})
 	})
+	// A second call must be harmless.
 	err := errors.Join(node.raft.Shutdown().Error(), node.raft.Shutdown().Error())
 	watchdog.Stop()
 	locked(func() {

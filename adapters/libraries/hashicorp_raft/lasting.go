@@ -45,6 +45,7 @@ type limit struct {
 
 func (c *cluster) drawLastingFault() lastingFault {
 	order := random.Perm(c.voters)
+	// The victims are the first in this order, and often include the leader.
 	if at := slices.Index(order, c.leader); chance(0.4) {
 		order[0], order[at] = order[at], order[0]
 	}
@@ -77,6 +78,7 @@ func (c *cluster) drawLastingFault() lastingFault {
 func (f *lastingFault) drawCuts(servers []int, isTwoWay bool) {
 	for len(f.cuts) == 0 {
 		for at, victim := range f.victims {
+			// These are the chances that a link from the victim is cut, and one to it.
 			outward, inward := pick(0, 0.5, 1), pick(0, 0.5, 1)
 			for _, other := range servers[at+1:] {
 				isCut := chance(outward)
@@ -141,6 +143,7 @@ func (node *life) skewClock(config *raft.Config) {
 // surviveLastingFault awaits a write, and another after a rest, since some stalls begin late. It
 // returns false after a finding.
 func (c *cluster) surviveLastingFault() bool {
+	// A clock's rate is a part of the server's timeouts, so it changes only by a restart.
 	resetClocks := func() {
 		for _, node := range c.lives {
 			if c.lasting.clockRate > 0 && node.isVictim() {

@@ -58,6 +58,7 @@ func (node *life) shownRange() (first, last uint64) {
 // leaveEntries gives a failed StoreLogs none, some or all of its effect. A CommitTrackingLogStore
 // promises an atomic write.
 func (node *life) leaveEntries(logs []*raft.Log) {
+	// Only the runs aimed at disk faults have leftovers, and only beyond the end of the log.
 	if node.scenario != diskFaults || node.tracksCommits || logs[0].Index <= node.disk.last || chance(0.2) {
 		return
 	}
@@ -189,6 +190,7 @@ func (node *life) failedDeletion(first, last uint64) (from, to uint64, hasEffect
 		}
 		return first, last, !chance(0.5)
 	}
+	// Only a run that aims at this known bug lets a follower's failed truncation take effect.
 	isTruncation := d.base().index < from && from <= d.last && node.handling != nil && node.handling.method == appendEntries
 	if node.exposes != failedTruncation || !isTruncation || chance(0.2) {
 		return first, last, false

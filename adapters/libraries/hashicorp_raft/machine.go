@@ -138,6 +138,7 @@ func (m *machine) Apply(log *raft.Log) any {
 // checkGivenBefore checks that the machine has got the last configuration before an entry.
 func (m *machine) checkGivenBefore(next *entry) {
 	node := m.node
+	// A plain FSM gets no configurations, and older protocol versions have other entries for them.
 	takesThem := node.machineKind != "FSM" && node.config.ProtocolVersion > 2 && !node.isRewritten
 	if takesThem && next != nil && next.previous.membersIndex > m.membersIndex {
 		node.noteSkip()

@@ -82,6 +82,7 @@ func (c *cluster) operate(rates operatorRates) {
 func (node *life) callAll() {
 	node.serve(int(pick(0, 1, 3)))
 	for node.hasTransfers && chance(0.5) {
+		// The target is any server, or nobody (-1), for which the library chooses.
 		node.transferTo(random.Intn(len(node.lives)+1) - 1)
 	}
 	for node.hasChanges && chance(0.4) {
@@ -238,6 +239,7 @@ func (node *life) changeMembers(server int) {
 	var after uint64 // unless it is zero, the change requires the configuration of this index
 	if chance(0.2) {
 		_, after = node.disk.members()
+		// Now and then the index is wrong, and the change must be refused.
 		after -= uint64(pick(0, 0, 1))
 	}
 	if idPrefix == "" && chance(0.3) { // the network takes any name of a host
@@ -287,6 +289,8 @@ func (node *life) changeMembers(server int) {
 			case err == nil:
 				node.checkChange(chosen, server, address, after, position{future.Index(), term})
 			case err == raft.ErrEnqueueTimeout || err == raft.ErrLeadershipTransferInProgress:
+			// A valid change may fail only if the leader, the configuration or its stores were
+			// disturbed.
 			case isValid && hasLed && latest == index && node.failures == failures:
 				node.breaks(validChanges, chosen.name, "leads, but answers "+chosen.name+" of server %d with %q", server, err)
 			}

@@ -119,6 +119,7 @@ func checkPace(p partCheck) {
 		p.expect(matched == s.LastIndex(), "catch-up", "waits between its requests to a follower that is behind")
 		p.expect(end > 5 || refusals < 10, "last-log", "is refused %d times by a follower that names the end of its log", refusals)
 	}
+	// The peer refuses all entries, first plainly and then with an error. The leader must back off.
 	for _, err := range []error{nil, errDisk} {
 		requests := 0
 		*answer = func(request *raft.AppendEntriesRequest) (*raft.AppendEntriesResponse, error) {

@@ -112,11 +112,13 @@ func checkFileSnapshots(p partCheck) {
 	kept := checkSnapshotStore(p, open(2), 2)
 	p.expect(len(glob(base+"/*/*")) <= len(kept), "leftovers", "leaves files of no retained snapshot behind")
 	p.expect(len(glob("/dev/fd/*")) <= files, "open-files", "leaves files open")
+	// An outdated snapshot must not displace newer ones, nor must one that was never closed.
 	store := open(2)
 	p.require("Close", p.write(store, position{5, 9}).Close())
 	p.expectListed(store, "outdated", kept...)
 	p.write(store, position{300, 10})
 	p.expectListed(open(1), "after-crash", kept[0])
+	// Damage each file of the newest snapshot in turn.
 	list, _ := store.List()
 	for _, path := range glob(base + "/*/" + list[0].ID + "/*") {
 		data, _ := os.ReadFile(path)

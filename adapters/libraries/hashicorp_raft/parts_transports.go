@@ -234,6 +234,7 @@ func checkNetworkTransport(p partCheck) {
 	p.expect(n.layer.open <= 4, "failed-connections", "keeps %d connections after failed calls", n.layer.open)
 	n.link.CloseStreams()
 	for range 20 {
+		// Each nil makes one Accept fail.
 		n.otherLayer.arrivals <- nil
 	}
 	time.Sleep(time.Microsecond)

@@ -50,6 +50,7 @@ func (f *appendFuture) Error() error {
 func (t transport) AppendEntriesPipeline(id raft.ServerID, _ raft.ServerAddress) (raft.AppendPipeline, error) {
 	var isRefused bool
 	t.node.enter("AppendEntriesPipeline", 0, func() { isRefused = chance(t.node.loss) })
+	// As in NetworkTransport, two requests are in flight even with channels that have no buffer.
 	buffer := t.node.maxInFlight - 2
 	if buffer < 0 {
 		return nil, raft.ErrPipelineReplicationNotSupported

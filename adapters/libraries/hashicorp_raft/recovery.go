@@ -95,6 +95,8 @@ func (c *cluster) hasMajority() bool {
 	}
 	for server, stored := range c.disks {
 		members, index := stored.members()
+		// A server's configuration counts if it is newer than the committed one, or a present voter
+		// uses it.
 		counts := index > last.membersIndex || isPresent(server) && statusOf(server, last.members) == voter
 		if index > 0 && counts && !isMajority(members, isPresent) {
 			return false

@@ -63,6 +63,8 @@ func (node *life) handle(sent *exchange) any {
 	}
 	request, rpc := node.arrive(sent)
 	isFast := sent.method == heartbeat && node.hasFastPath && node.onHeartbeat != nil
+	// Most runs queue a heartbeat that could race with the main loop, since that race is a known
+	// bug.
 	if node.avoidsKnownBugs && !node.isStopping && (sent.term > node.term || node.role != raft.Follower || node.delayed > 0 && !node.lasting.hangs) {
 		isFast = false
 	}
@@ -124,6 +126,7 @@ func (node *life) arrive(sent *exchange) (*delivery, raft.RPC) {
 			}
 		}
 	}
+	// Now and then a request gets a version that is too new or too old, which must be refused.
 	if sent.method != heartbeat && sent.method != timeoutNow && chance(node.loss/20) {
 		request.isUnsupported = true
 		if snapshot, isSnapshot := sent.request.(*raft.InstallSnapshotRequest); isSnapshot {
@@ -150,6 +153,8 @@ func (node *life) followRequests() {
 	for {
 		if request := node.handling; request != nil {
 			commit := node.raft.CommitIndex()
+			// The follower has just committed entries beyond those of the request, which marks a
+			// known bug.
 			if request.method == appendEntries && node.role != raft.Leader && max(node.commitIndex, node.shown.commit, request.last.index) < commit && commit <= node.disk.end().index {
 				noteCondition("commit beyond a request")
 			}
@@ -159,6 +164,7 @@ func (node *life) followRequests() {
 			node.finish(request)
 			node.handling = nil
 		}
+		// The channel still has all queued requests, so the main loop has taken none.
 		if len(node.requests) == len(node.queued) {
 			node.recordChange()
 			return

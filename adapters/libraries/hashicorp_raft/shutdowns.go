@@ -103,6 +103,7 @@ func (c *cluster) raceShutdown() {
 // prepareWork draws the work of the race's server, in the cluster of this leader. It returns the time
 // that the preparation takes, and the function that then starts the work.
 func (node *life) prepareWork(race *shutdownRace) (rest time.Duration, start func()) {
+	// This many writes fill several batches, or now and then all queues.
 	batches := min(6*node.config.MaxAppendEntries, int(pick(24, 24, 24, floodSize)))
 	callAll := func() {
 		if node.isUp(race.server) {

@@ -102,6 +102,8 @@ func (node *life) loadFailure(method string) error {
 	if node.isRecovering { // it would go on with an older snapshot, whatever the log holds
 		return nil
 	}
+	// After its start, a server loads a snapshot to send it, or to install the one that has just
+	// arrived.
 	if request := node.handling; !node.isStarting {
 		installs := request != nil && request.stored == node.opened
 		err := node.failure(method, installs)
@@ -216,6 +218,8 @@ func (s *snapshot) Close() (err error) {
 			return cmp.Or(cmp.Compare(b.meta.Term, a.meta.Term), cmp.Compare(b.meta.Index, a.meta.Index))
 		})
 		node.highestIndex = max(node.highestIndex, s.meta.Index)
+		// A leader's snapshot counts as a part of the log only once the state machine has loaded
+		// it.
 		if !s.isLocal && node.handling != nil {
 			node.handling.stored = s
 			if !slices.Contains(node.retainedSnapshots(), s) {

@@ -142,6 +142,8 @@ func (node *life) noteLaterTerm(sent *exchange, term uint64) {
 	if members, _ := node.disk.members(); sent.isVote || statusOf(sent.to, members) == voter {
 		return
 	}
+	// It leads again, in a term that is still below the one of which a non-voter has told it
+	// before.
 	if node.deposedIn < sent.term && sent.term < node.deposedBy {
 		node.ledBehindAt = time.Now()
 	}

@@ -135,6 +135,7 @@ func (node *life) noteRole(before raft.RaftState) {
 func (node *life) checkIdle() {
 	members, index := node.disk.members()
 	reported := node.members()
+	// Record the members that the server reports, whenever they or the stored ones have changed.
 	if node.reportedMembers == nil || !slices.Equal(reported.Servers, node.reportedMembers.Servers) || !slices.Equal(members.Servers, node.storedMembers.Servers) {
 		copied := reported.Clone()
 		node.reportedMembers = &copied
@@ -201,6 +202,7 @@ func (node *life) checkNotices(members raft.Configuration) {
 func (node *life) checkNamedLeader() {
 	address, id := node.raft.LeaderWithID()
 	leader, isKnown := node.leaderOf[node.term]
+	// It must name its leader only if it has recently heard from it in this term and role.
 	isFresh := node.contactTerm == node.term && node.contactAt.After(node.roleSince) && time.Since(node.contactAt) < node.lowest.HeartbeatTimeout
 	if node.role == raft.Leader {
 		leader = node.server

@@ -79,6 +79,7 @@ func (node *life) view() view {
 	case role != raft.Candidate:
 	case isLed && now.hasLeader: // it acts as a follower, and cannot win this term
 		noteCondition("candidate with a leader")
+	// The library's state Candidate includes the pre-vote. The election begins with the new term.
 	case now.term > before.term && node.handling == nil || now.term == before.term && before.role == "candidate":
 		now.role = "candidate"
 	default:
@@ -91,6 +92,7 @@ func (node *life) view() view {
 func (node *life) recordStart() {
 	now := node.view()
 	now.vote = node.disk.vote()
+	// No disk has that version, so the step has the whole log.
 	node.shown.logVersion = -1
 	node.recordStep(fmt.Sprintf(`"event":"start","skips_pre_vote":%t`, node.config.PreVoteDisabled || node.isOld()), now)
 }
@@ -102,6 +104,7 @@ func (node *life) recordChange() {
 	if now == node.shown {
 		return
 	}
+	// A later term needs a cause: a TimeoutNow, a timeout, or a message that has told of it.
 	switch source := node.termSources[now.term]; {
 	case now.term <= node.shown.term:
 	case now.role == "candidate" && node.timeoutNow != "":

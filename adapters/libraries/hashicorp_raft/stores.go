@@ -97,6 +97,8 @@ func (s logStore) StoreLogs(logs []*raft.Log) (err error) {
 		if len(logs) == 0 {
 			return
 		}
+		// A write at the instant of a DeleteRange replaces the deleted entries. It and a leader's
+		// own change of members are the writes at which an error is likeliest to do harm.
 		replaces := node.deletedAt.Equal(began)
 		_, isChange := membersIn(logs[0])
 		isChange = isChange && !node.received[positionOf(logs[0])] && logs[0].Index > 1
@@ -118,6 +120,7 @@ func (s logStore) StoreLogs(logs []*raft.Log) (err error) {
 			return
 		}
 		node.overwriteLeftovers(logs)
+		// The server has crashed within this write (splits.go).
 		if node.splitsAppend(logs) {
 			return
 		}
@@ -245,6 +248,7 @@ func (s stableStore) set(key string, value any, act func()) (err error) {
 			note("done", "")
 			os.Exit(0)
 		}
+		// The second write of a vote comes at the same virtual instant as the first.
 		node.isBetweenWrites = node.storedAt.Equal(time.Now())
 		old := node.disk.values[key]
 		node.tearsVote = node.isBetweenWrites && key == candidateKey && node.storedKey != key && old != nil && string(old) != value

@@ -78,6 +78,7 @@ func (node *life) waited(since ...time.Time) time.Duration {
 // noteContact notes the effect of an answered request on the election timer.
 func (node *life) noteContact(request *delivery, isAccepted bool) {
 	switch {
+	// A pre-vote and the refusal of an outdated request leave the timer alone.
 	case request.method == requestPreVote || request.term < node.term && !isAccepted:
 	case request.isVote:
 		if isAccepted {
@@ -165,6 +166,7 @@ func (node *life) checkTimedOut() {
 func (node *life) checkStands() {
 	waited := time.Since(node.stoodAt)
 	least := node.lowest.ElectionTimeout
+	// Only two elections of one undisturbed candidacy count, and none that a TimeoutNow has caused.
 	if !node.stoodAt.Before(node.roleSince) && node.stoodAt.After(node.calmSince) && node.timeoutNow == "" && waited < least {
 		node.breaks(electionTimeout, "early", "starts another election after %v; ElectionTimeout is %v", waited.Truncate(time.Millisecond), least)
 	}

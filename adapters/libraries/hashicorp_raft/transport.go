@@ -101,6 +101,7 @@ func (t transport) SetHeartbeatHandler(handler func(raft.RPC)) {
 
 func (t transport) AppendEntries(id raft.ServerID, address raft.ServerAddress, request *raft.AppendEntriesRequest, response *raft.AppendEntriesResponse) error {
 	node := t.node
+	// Any other request is a heartbeat, whose failures the library must tell its observers.
 	if request.Entries != nil || request.PrevLogEntry > 0 || request.LeaderCommitIndex > 0 {
 		locked(func() { node.checkAddress("entries", id, address, request.Term) })
 		err := node.call(id, request, nil, response)
@@ -248,6 +249,8 @@ func (node *life) send(id raft.ServerID, request any, snapshot []byte) (sent *ex
 	})
 	node.enter(asked.method, delay, func() {
 		showsLog := asked.method == appendEntries || asked.method == installSnapshot
+		// The sender has left the request's term. That is a known bug, which only some runs let
+		// through.
 		if showsLog && node.raft != nil && node.raft.CurrentTerm() > asked.term {
 			if !node.hasDeposedSenders {
 				return

@@ -97,6 +97,7 @@ final class DiskFaults {
     for (Call call : Call.values()) {
       boolean isLong = event.name.equals(call.failsForLong);
       if (!isLong && !event.name.equals(call.failsOnce)) continue;
+      // A long fault is not replaced.
       if (faults.containsKey(call) && faults.get(call).isLong) return true;
       var effect = Effect.values()[(int) (event.argument % call.effects())];
       faults.put(call, new Fault(event.argument / call.effects(), effect, isLong));
@@ -174,6 +175,7 @@ final class DiskFaults {
     if (faults.isEmpty()) return;
     state.faultArmed = faults.values().stream().anyMatch(fault -> !fault.isLong);
     if (faults.values().stream().noneMatch(Fault::isLong)) return;
+    // A long fault has to end first, so a restart is not due yet.
     state.due = new ArrayList<>(hasStopped ? List.of() : state.due);
     state.due.add(0, new Protocol.ListedEvent(RECOVERS, 0));
   }

@@ -56,6 +56,7 @@ final class Adapter implements Protocol.Server {
     try {
       out.broken.addAll(Guarantee.brokenBy(() -> step(event)));
     } catch (RuntimeException thrown) {
+      // Show directory ids as disk numbers. An exception that names none passes unchanged.
       String text = Addresses.withNumberedDisks(thrown.toString(), host.settings.cluster.nodes());
       if (text.equals(thrown.toString())) throw thrown;
       var crash = new Protocol.Failure(Protocol.Failure.CRASH, text);

@@ -64,6 +64,7 @@ final class Driver {
 
     @Override
     public int nextInt(int bound) {
+      // A draw with this bound picks a bootstrap server, and those take turns.
       if (bound != servers) return super.nextInt(bound);
       turn = (turn + 1) % servers;
       return turn;

@@ -170,7 +170,7 @@ final class MemoryLog implements RaftLog {
     }
     write(effect -> {
       if (effect == DiskFaults.Effect.ALL) cutAt(offset);
-      else if (effect == DiskFaults.Effect.SOME) cutAt((offset + end() + 1) / 2);
+      else if (effect == DiskFaults.Effect.SOME) cutAt((offset + end() + 1) / 2); // halfway
     });
   }
 

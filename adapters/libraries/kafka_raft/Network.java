@@ -73,6 +73,7 @@ final class Network extends Api.Channel {
     }
     calls.put(request.correlationId(), new Call(request.destination(), packet, reply));
     if (calls.size() > MOST_CALLS) calls.pollFirstEntry();
+    // A server's port is its id.
     int to = request.destination().port();
     if (to == Addresses.NOBODY) toItself.add(packet.failure(Errors.BROKER_NOT_AVAILABLE).encode());
     else post(to, packet, null);
@@ -144,6 +145,7 @@ final class Network extends Api.Channel {
     while (!outgoing.isEmpty()) {
       Outgoing message = outgoing.remove();
       Messages.View view = viewOf(message);
+      // An empty answer from a server that no longer leads must not count as a heartbeat.
       boolean isLate = !driver.quorum.isLeader() && List.of().equals(view.fields().get("entries"));
       if (isLate) view = Messages.view(Messages.EXPIRED_FETCH, "term", view.fields().get("term"));
       emit(message, view);

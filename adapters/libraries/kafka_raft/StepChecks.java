@@ -74,6 +74,7 @@ final class StepChecks {
     if (request.replicaEpoch() != role.epoch()) return;
     boolean isGranted = Responses.grantsVote(driver.network.lastResponse());
     var end = new OffsetAndEpoch(request.lastOffset(), request.lastOffsetEpoch());
+    // Only a candidate whose log is up to date is owed a vote.
     if (end.compareTo(log.batchEndUpTo(log.end())) < 0) return;
     if (request.preVote()) {
       boolean hasLeader = hasFetched || role instanceof LeaderState;

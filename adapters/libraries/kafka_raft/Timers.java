@@ -43,6 +43,7 @@ final class Timers {
     if (quorum.isLeader()) return;
     EpochState before = driver.role();
     boolean mustAct = (quorum.isVoter() || quorum.isResigned()) && !driver.isStopping();
+    // KRaft's random election timeout is less than twice the configured one.
     int ms = quorum.isFollower()
         ? driver.config.fetchTimeoutMs() : 2 * driver.config.electionTimeoutMs();
     if (mustAct) checkWakesWithin(driver.electionTimerMs() + 1);
@@ -85,6 +86,7 @@ final class Timers {
     driver.runIfWoken();
     if (!driver.quorum.isLeader()) return;
     noteVoters();
+    // KRaft's leader checks its quorum after one and a half fetch timeouts.
     int ms = driver.config.fetchTimeoutMs() * 3 / 2;
     if (voters.size() > 1) checkWakesWithin(ms);
     heardBefore.addAll(heard);

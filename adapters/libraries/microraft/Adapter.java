@@ -80,6 +80,7 @@ final class Adapter implements Protocol.Server {
 
   private void step(Protocol.Event event) {
     RaftMessage received = event.type.equals("deliver") ? Codec.decode(event.payload) : null;
+    // A custom event is checked as the standard event that it is like.
     String type = event.like == null ? event.type : event.like.type;
     // Saved runs expect that a restart ends the lasting fault, so the store keeps that one itself.
     if (!DiskFaults.FAILS_FOR_GOOD.equals(event.name) && store.faults.takes(event)) return;

@@ -73,6 +73,7 @@ final class StepChecks {
     if (message instanceof AppendEntriesRequest append && !append.getLogEntries().isEmpty()) {
       int size = append.getLogEntries().size();
       int limit = config.getAppendEntriesRequestBatchSize();
+      // Exactly one entry too many has a promise of its own, so that it hides no larger excess.
       Promise promise = size > limit + 1 ? Promise.BATCH_SPLIT : Promise.BATCH_SIZE;
       promise.check(size <= limit, "it has %s entries, the limit is %s", size, limit);
       var leader = state.leaderState();

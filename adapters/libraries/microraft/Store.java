@@ -59,6 +59,7 @@ final class Store extends Component implements RaftStore {
     SnapshotEntry snapshot() {
       for (int end = chunks.size(); end > 0; end--) {
         SnapshotChunk last = chunks.get(end - 1);
+        // The chunks are sorted, so a snapshot is complete if that many in a row share its index.
         int start = end - last.getSnapshotChunkCount();
         if (start < 0 || chunks.get(start).getIndex() != last.getIndex()) continue;
         return MODELS.createSnapshotEntryBuilder().setIndex(last.getIndex()).setTerm(last.getTerm())
@@ -160,6 +161,7 @@ final class Store extends Component implements RaftStore {
       if (isStored || effect != DiskFaults.Effect.ALL) return;
       writeBesideLog(tables -> {
         int place = Collections.binarySearch(tables.chunks, chunk, order);
+        // For a missing chunk, binarySearch returns -(its place) - 1.
         if (place < 0) tables.chunks.add(-place - 1, chunk);
       });
     });

@@ -82,6 +82,7 @@ struct Node {
 impl Node {
     /// Handles any event but a restart. Returns `None` if the server stops in it.
     fn handle(&mut self, event: Event) -> Option<Effects> {
+        // `activity` tells the fingerprint how far the event may have changed private state.
         let (before, mut activity) = (self.visible, Activity::None);
         let event_digest = match &event {
             Event::Deliver { from, payload } => digest((from, payload)),
@@ -95,6 +96,7 @@ impl Node {
                 self.custom(&name, argument, like.map(|event| *event));
                 (self.keeps_history, activity) = (true, Activity::Other);
             }
+            // A server that is not running yet ignores the standard events, except this one.
             Event::ElectionTimeout if !self.is_running => self.custom("Raft.run", 0, None),
             _ if !self.is_running => {}
             Event::HeartbeatTimeout if !self.leads() => {}

@@ -218,6 +218,7 @@ impl Node {
         let SnapshotPolicy::LogsSinceLast(limit) = self.raft.config().snapshot_policy else {
             return;
         };
+        // The snapshot must cover this many entries to leave fewer than `limit` committed ones.
         let end = (api::committed(&self.core).next_index() + 1).saturating_sub(limit);
         let is_due = host.disk.cached.snapshot_end().next_index() < end;
         let has_met_a_build = host.machine.has_built;

@@ -36,6 +36,7 @@ pub struct Clients {
 impl Clients {
     /// Returns whether a call other than a write is open. Its progress cannot be read.
     pub fn has_hidden_state(&self) -> bool {
+        // The calls are sorted by how they end, which puts the writes in the middle.
         let outermost = [self.open.first_key_value(), self.open.last_key_value()];
         outermost.into_iter().flatten().any(|((ends, _), _)| !matches!(ends, Ends::WithEntry(_)))
     }
@@ -48,6 +49,7 @@ impl Node {
         let key = {
             let clients = &mut host.get().clients;
             clients.begun += 1;
+            // A sum does not depend on the order of the calls, and one call can be taken out again.
             clients.digest = clients.digest.wrapping_add(hash);
             clients.open.insert((ends, clients.begun), name);
             (ends, clients.begun)
@@ -209,6 +211,7 @@ pub async fn change_membership(raft: api::Raft, current: Members, wanted: Member
         .is_ok()
 }
 
+/// Returns whether `wanted` keeps a current voter as a learner.
 fn retains(current: &Members, wanted: &Members) -> bool {
     !wanted.learners.is_disjoint(&(&current.voters | &current.outgoing))
 }

@@ -210,6 +210,7 @@ impl Disk {
         };
         let is_new =
             |index| self.cached.log.contains_key(&index) && !stored.log.contains_key(&index);
+        // The write is overtaken if a message already shows a term or an entry that it stores.
         let is_overtaken = sent.iter().any(|message| match &message.body {
             _ if message.term > terms.of(stored.vote.leader_id) => true,
             Body::AppendEntries { prev_log_index, entries, .. } => {
@@ -271,6 +272,7 @@ impl Disk {
     pub fn amend(&mut self, entry: Option<LogId>, change: impl Fn(&mut Contents)) {
         change(&mut self.cached);
         let writes = self.writes.iter_mut().rev().map(|it| (it.is_awaited(), &mut it.contents));
+        // Go from the newest pending write back to the durable contents.
         for (age, (is_awaited, stored)) in writes.chain([(true, &mut self.durable)]).enumerate() {
             if (age > 0 || self.has_failed_flush) && stored.last_log_id() < entry {
                 return;

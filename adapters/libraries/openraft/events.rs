@@ -166,6 +166,7 @@ impl Node {
     }
 
     fn make_invalid_requests(&mut self) {
+        // No server has the id 0.
         let (voters, unknown) = (self.members().voters, BTreeSet::from([0]));
         for change in [
             ChangeMembers::ReplaceAllVoters(BTreeSet::new()),

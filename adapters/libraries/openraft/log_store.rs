@@ -96,8 +96,10 @@ impl SharedHost {
         for entry in entries.into_iter().take(outcome.entries()) {
             host.get().disk.cached.append(entry);
         }
+        // With `split_writes`, a crash may leave only the entries up to `half`.
         let half = host.get().split_point(first..);
         let split = move |host: &Self| half.map(|last| host.get().disk.split_last_write(last));
+        // What a failed append has written still reaches the disk.
         if outcome != Outcome::Succeeds && api::DESIGN.awaits_appends {
             host.get().flush(Store::Log);
         } else if outcome != Outcome::Succeeds {

@@ -141,6 +141,7 @@ impl Process {
         let node = self.node.as_mut().expect("a server that has not stopped");
         let (vote, role) = (self.host.get().disk.cached.vote, node.role());
         let commit_index = index(api::committed(&node.core));
+        // The outer `None` means a panic, the inner one an orderly stop.
         match unless_stopped_by_panic(&self.host, || node.handle(event)) {
             Some(Some(effects)) => return effects,
             Some(None) => {}

@@ -218,6 +218,7 @@ impl Node {
         for step in steps {
             step(self);
             self.finish_work();
+            // The store clears this once the operation has failed.
             if self.host.get().errors.in_prelude.is_none() {
                 self.expect_stop(operation);
                 return self.shut_down();
@@ -232,6 +233,7 @@ impl Node {
             (host.disk.cached.clone(), host.machine.membership.clone())
         };
         let (term, last) = (stored.vote.leader_id.term + 1, stored.last_log_id());
+        // The made-up leader has the id 0, which no server has.
         let id =
             |term, offset| LogId::new(Vote::new(term, 0).leader_id, last.next_index() + offset);
         let append = |term, leader_commit| {

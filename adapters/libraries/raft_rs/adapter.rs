@@ -116,6 +116,7 @@ impl Server for Peer {
     fn handle(&mut self, event: Event) -> Effects {
         promises::take_broken(); // left by an event that has panicked
         self.notes.clear();
+        // The index at which the state machine has resumed is reported only until that moves on.
         self.resumed_at = self.resumed_at.filter(|&index| index == self.node.store().applied);
         match event {
             Event::Custom { name, argument, .. } if self.read_errors().arm(&name, argument) => {}
@@ -145,6 +146,7 @@ impl Server for Peer {
             messages: write.messages.clone(),
         });
         let stored = report(&self.in_memory(), &raft.hard_state());
+        // Changes that wait in the node for the disk's turn count as one more pending write.
         let batch = (!self.is_stopped && self.is_batching()).then(|| PendingWrite {
             durable: stored.clone(),
             messages: messages::by_receiver(self.unsent.iter().map(|(_, m)| m.clone())),
@@ -209,6 +211,7 @@ impl Peer {
             Event::Read { read } => self.read(read),
             Event::Deliver { payload, .. } => self.deliver(&payload),
             Event::Compact { index } => self.compact(index),
+            // Without a queued write, the disk's turn is for the work that waits in the node.
             Event::Persist if self.writes.is_empty() => _ = self.process_ready(),
             Event::Persist => self.complete_write(),
             Event::ApplyTurn => self.apply_next(),
@@ -242,6 +245,8 @@ impl Peer {
         if application.state_machine != "volatile" {
             config.applied = applied;
         }
+        // With this setting, the node starts with the defaults, and gets its values by setters
+        // below.
         if application.setters {
             Config {
                 priority: config.priority,
@@ -385,6 +390,8 @@ impl Peer {
         let size = single.as_ref().map_or(change.compute_size(), |single| single.compute_size());
         let (is_free, is_joint) =
             (!self.node.raft.has_pending_conf(), !self.members().outgoing.is_empty());
+        // The library must accept it if no change is pending, and it is empty exactly if it leaves
+        // a joint configuration. Otherwise it appends an empty entry instead.
         let fits = is_free && is_joint == change.changes.is_empty();
         let enters_empty = change.changes.is_empty() && change.enter_joint().is_some();
         let result = self.submit(Call::Propose, size as usize, &mut |node| match &single {
@@ -418,6 +425,7 @@ impl Peer {
         self.received_round = round;
         match message.msg_type {
             MsgReadIndex if self.leads() => self.round += 1,
+            // The switch `strip` removes the commit index that these messages carry.
             MsgRequestPreVote | MsgRequestPreVoteResponse if self.settings.has("strip") => {
                 message.commit = 0;
             }

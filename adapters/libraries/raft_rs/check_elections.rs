@@ -43,6 +43,7 @@ impl Peer {
     /// times its quorum check and its transfer with the same counter.
     fn check_timer(&self, done: &Completed) {
         let (raft, before) = (&self.node.raft, &done.before);
+        // raft-ref's own rules judge a non-leader's timer after these calls, and at a new role.
         let is_ruled =
             matches!(done.call, Call::Step(_) | Call::Propose | Call::Read | Call::Transfer(_));
         if !self.leads() && (is_ruled || raft.state != before.role) {
@@ -148,6 +149,9 @@ impl Peer {
         };
         let (from, grants) = (request.from, answer.is_some_and(|answer| !answer.reject));
         let has_leader = before.leader != INVALID_ID;
+        // It may vote in a later term, unless it is loyal to a recent leader and this is no
+        // transfer. In its own term, it must have no leader and no vote, or have voted for this
+        // candidate.
         let is_free = if request.term > before.term {
             let is_loyal = self.config().check_quorum && before.elapsed < ELECTION_TICKS;
             !(is_loyal && has_leader) || request.context == CAMPAIGN_TRANSFER
@@ -161,6 +165,7 @@ impl Peer {
         let (own, other) = ((log.last_term(), log.last_index()), (request.log_term, request.index));
         let outranks = self.config().priority > self.settings.config(from).priority;
         let is_transferee = request.context == CAMPAIGN_TRANSFER && before.transferee == Some(from);
+        // Priority decides between equal logs, but must not defeat a transfer.
         if is_transferee && is_free && outranks && other == own {
             require!(TRANSFER_VOTE, grants, "server {from} of lower priority is refused");
         } else if outranks && other == own && self.node.raft.promotable() {
@@ -179,6 +184,7 @@ impl Peer {
     fn check_result(&self, done: &Completed) {
         let raft = &self.node.raft;
         let Call::Step(answer) = done.call else { return };
+        // A granted pre-vote has the term that the election would get.
         let term = match (raft.state, answer.msg_type) {
             (Candidate, MsgRequestVoteResponse) => raft.term,
             (PreCandidate, MsgRequestPreVoteResponse) => raft.term + u64::from(!answer.reject),
@@ -193,6 +199,7 @@ impl Peer {
         }
     }
 
+    /// Checks the commit index that raft-rs puts into vote requests and refusals, and its adoption.
     fn check_commit_by_vote(&self, done: &Completed) {
         let (log, before) = (&self.node.raft.raft_log, &done.before);
         let is_request = |it: &Message| matches!(it.msg_type, MsgRequestVote | MsgRequestPreVote);

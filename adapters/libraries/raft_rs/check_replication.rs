@@ -83,6 +83,7 @@ impl Peer {
         }
     }
 
+    /// Checks that new appends join waiting ones with `batch_append`, and else keep to their size.
     fn check_batches(&self, done: &Completed, waiting: &[Message]) {
         let limit = self.config().max_size_per_msg;
         for new in done.made.iter().filter(|it| it.msg_type == MsgAppend) {
@@ -147,6 +148,8 @@ impl Peer {
                 own.matched
             );
         }
+        // An empty append to another server than the one that has answered only announces the
+        // commit.
         if has_risen && self.config().skip_bcast_commit && !has_new_quorum {
             let sender = done.received(&[MsgAppendResponse]).map(|answer| answer.from);
             let is_notice = |it: &Message| {
@@ -300,6 +303,7 @@ impl Follower<'_> {
             let is_noted = is_outdated || now.pending_request_snapshot != 0;
             return require!(SNAPSHOT_REQUEST, is_noted, "the request of server {id} is ignored");
         }
+        // A rejection is outdated if it is of a matched entry, or of another than the probed one.
         let is_current = match old.state {
             Replicate => index > old.matched,
             _ => index + 1 == old.next,
@@ -423,6 +427,7 @@ impl Follower<'_> {
         let sent = || self.sent(MsgAppend).filter_map(|it| it.entries.last());
         // With batch_append, one message may take several slots.
         let slots = (!self.peer.config().batch_append).then(|| self.now.ins.count());
+        // If the window is full, the answer to a heartbeat may free its oldest slot.
         let may_give_up =
             self.old.is_paused && self.answer.is_some_and(|it| it.msg_type == MsgHeartbeatResponse);
         if may_give_up && slots != Some(in_flight.len() + sent().count()) {

@@ -143,11 +143,13 @@ impl Peer {
         if !raft.promotable() {
             return; // the library does not say what a leader without a vote does
         }
+        // A leader may drop a read until it has committed an entry of its term.
         let is_new =
             done.call == Call::Read && raft.raft_log.match_term(before.committed, raft.term);
         let accepted = before.pending_reads + usize::from(is_new);
         require!(READ_STATE, count + answered >= accepted, "the leader drops a read");
         let answer = done.received(&[MsgHeartbeatResponse]);
+        // Find the read that this call may have given its quorum. If so, it must not be pending.
         let context = match done.call {
             Call::Read | Call::ApplyChange => {
                 raft.read_only.read_index_queue.back().map(|it| &it[..])

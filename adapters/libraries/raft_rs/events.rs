@@ -161,6 +161,7 @@ impl Peer {
             && raft.snap().is_none()
             && raft.pending_request_snapshot == 0
             && log.last_term() == raft.term;
+        // With uncommitted entries, the library may ask or refuse.
         let must_ask = may_ask && log.committed == log.last_index();
         let (request, waiting) = ((raft.leader_id, log.last_index()), raft.msgs.len());
         let result = self.call(Call::Other, |node| node.request_snapshot());
@@ -190,6 +191,7 @@ impl Peer {
     }
 
     fn enable_group_commit(&mut self, last_of_first_group: Id) {
+        // The servers up to that id are in group 1, and the others in group 2.
         let group = |id| (id, 1 + u64::from(id > last_of_first_group));
         self.groups = Some(self.settings.servers().map(group).collect());
         self.node.raft.enable_group_commit(true);
@@ -234,6 +236,7 @@ impl Peer {
         let without_context = models::message(MsgReadIndexResp, NON_MEMBER, 0);
         let _ = self.node.step(without_context);
         if self.leads() {
+            // Leaving is unfit outside a joint configuration, and any other change within one.
             let mut unfit = ConfChangeV2::default();
             if !self.members().outgoing.is_empty() {
                 unfit.changes.push(single_change(NON_MEMBER, ConfChangeType::AddNode));

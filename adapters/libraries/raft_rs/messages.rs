@@ -79,6 +79,7 @@ impl Peer {
             MsgHeartbeatResponse => self.received_round,
             _ => 0,
         };
+        // Forwarded proposals and reads have no term of their own, but raft-ref needs one.
         let term = if matches!(m.msg_type, MsgPropose | MsgReadIndex) { raft.term } else { m.term };
         let (body, payload) = (self.body_of(m, round), encode(round, m));
         protocol::Message { from: raft.id, to: m.to, term, body, payload }

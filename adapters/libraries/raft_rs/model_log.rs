@@ -67,6 +67,7 @@ impl Model {
         (0..4).find_map(|_| {
             let low = random.between(self.base.index, self.last());
             let high = random.between(low, self.last()) + 1;
+            // These sizes in bytes cut a range after different numbers of entries.
             let limit = random.pick(&[0, 8, 12, 16, 44, NO_LIMIT]);
             let is_kept = low > self.base.index;
             let expected = is_kept.then(|| self.slice(low, high, limit)).ok_or(Compacted.into());
@@ -90,6 +91,7 @@ fn compare_storage(random: &mut Random) {
     for term in 1..16 {
         let hard_state = &mut state.hard_state;
         let index = random.between(hard_state.commit, log.last());
+        // Commit (0), compact (1), apply a snapshot (2), set the states (3), or else append.
         let result = match random.between(0, 6) {
             0 if index > log.base.index => {
                 (hard_state.commit, hard_state.term) = (index, log.term(index));
@@ -166,6 +168,8 @@ fn compare_raft_log(random: &mut Random) {
     for term in 1..24 {
         let log = &mut node.raft.raft_log;
         let index = random.between(log.committed, model.last());
+        // Commit (0), restore a snapshot (1), begin a write (2, 3), complete writes (4, 5), or
+        // append.
         match random.between(0, 8) {
             0 => log.commit_to(index),
             1 => {

@@ -27,6 +27,7 @@ pub fn election_result(members: &Members, vote: &dyn Fn(Id) -> Option<bool>) -> 
             2 * voters.iter().filter(|&&id| vote(id).unwrap_or(missing)).count() > voters.len()
         })
     };
+    // The result is known if it is the same whether the missing votes are granted or refused.
     Some(wins_if(false)).filter(|&is_won| is_won == wins_if(true))
 }
 
@@ -46,6 +47,8 @@ pub fn quorum_index(
         };
         let is_enough = |&index: &u64| {
             let count = voters.iter().filter(|&&id| matched(id) >= index).count();
+            // With two groups among the voters, an entry must be in two. With only one, a majority
+            // is enough, unless some voter has no group: then all must have the entry.
             let suits_groups = match in_two_groups(0) {
                 true => in_two_groups(index),
                 false => own().all(|&(_, group)| group > 0) || count == voters.len(),
@@ -62,6 +65,7 @@ pub fn quorum_index(
 /// Returns the members after a joint or a simple change, or `None` if it is invalid.
 fn changed(members: &Members, changes: &[ConfChangeSingle], is_joint: bool) -> Option<Members> {
     let mut new = members.clone();
+    // The library ignores a change of server 0.
     for change in changes.iter().filter(|change| change.node_id != 0) {
         new.voters.remove(&change.node_id);
         new.learners.remove(&change.node_id);
@@ -147,6 +151,7 @@ fn random_change(random: &mut Random) -> ConfChangeV2 {
 
 fn compare_quorums(tracker: &mut ProgressTracker, model: &Members, random: &mut Random) {
     let (mut indexes, mut groups, mut votes) = (Vec::new(), Vec::new(), Vec::new());
+    // This is the range of the commit groups, in which 0 is none.
     let (lowest, highest) = random.pick(&[(0, 1), (0, 3), (1, 1), (1, 2)]);
     tracker.reset_votes();
     for id in 1..=SERVERS {

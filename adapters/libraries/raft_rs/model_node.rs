@@ -60,6 +60,7 @@ fn random_config(random: &mut Random) -> Config {
         check_quorum: random.pick(&[false, true]),
         pre_vote: random.pick(&[false, true]),
         read_only_option: random.pick(&[ReadOnlyOption::default(), ReadOnlyOption::LeaseBased]),
+        // Now and then the id is 0, which is invalid.
         ..Config::new(random.between(0, 9).min(1))
     }
 }
@@ -171,6 +172,7 @@ fn check_batch(random: &mut Random) {
     let appended = leader.raft.raft_log.unstable_entries();
     require!(PROPOSAL, result.is_ok() && appended.len() == 3, "a batch is not appended");
     let changes = Vec::from_iter(appended.iter().filter(|it| is_change(it)).map(|it| it.index));
+    // Only the first change may be appended as one. Index 1 has the leader's empty entry.
     let first = entries.iter().position(is_change).map(|slot| slot as u64 + 2);
     require_eq!(ONE_CHANGE, changes, Vec::from_iter(first), "the list of a batch's changes");
     let is_noted = Some(leader.raft.pending_conf_index) >= first;
@@ -191,6 +193,7 @@ fn check_proposals() {
     );
     flush(&mut node);
     make_leader(&mut node);
+    // The first entry may exceed the limit, and an empty one always fits. Contexts do not count.
     let taken = [9, 1, 0].map(|size| node.propose(vec![7; 50], vec![1; size]).is_ok());
     require_eq!(UNCOMMITTED, taken, [true, false, true], "is_ok() for 9, 1 and 0 of 4 bytes");
     let unstable = &node.raft.raft_log.unstable;
@@ -246,6 +249,7 @@ fn check_uninitialized() {
 
 /// Checks positive priorities, which older versions have in another field of a vote request.
 fn check_older_peers() {
+    // The candidate has these values in the new and the old field. The voter's priority is 2.
     for (priority, old) in [(0, 1), (0, 2), (0, u64::MAX), (1, 1), (3, 3), (-1, 0)] {
         let mut node = node(3);
         node.set_priority(2);

@@ -89,6 +89,7 @@ impl ReadErrors {
     /// only the first time counts.
     pub fn check(&self, read: Read) -> Result<()> {
         let state = &mut *self.0.borrow_mut();
+        // Only `FirstIndex` (0) and `LastIndex` (1) have a place in `has_bounds`.
         let is_repeated =
             state.has_bounds.get_mut(read as usize).is_some_and(|it| mem::replace(it, true));
         let error = if !state.is_in_call || is_repeated {

@@ -103,6 +103,7 @@ impl Settings {
         let configs =
             Vec::from_iter(reader.configs()?.into_iter().map(|it| forwarding.added_to(it)));
         let application = reader.application()?;
+        // `in_tikv` is the value in the preset that imitates the database TiKV.
         let mut usually = |option, about, in_tikv: bool| {
             let setting = choice(option, about).draw([true, true, true, false]);
             reader.common(setting.fixed([true]).preset(TIKV, in_tikv))
@@ -229,6 +230,7 @@ impl Reader<'_> {
         const ALL: u64 = NO_LIMIT;
         let (default, wide) = (Config::default(), self.has_wide_limits);
         // Each limit has the values to draw, the fixed values, and the fixed value without `mixed`.
+        // The rows are for the four calls of `limit` below. Fixed values go to the servers in turn.
         let limits: [(&[u64], &[u64], u64); 4] = match wide {
             true => [
                 (&[ALL, ALL, 4096], &[ALL, ALL, 4096], ALL),
