@@ -40,6 +40,7 @@ func collectGarbage() {
 		return
 	}
 	metrics.Read(heap)
+	// Enough is three times what the last collection has left, plus 16 MiB.
 	if used, live := heap[0].Value.Uint64(), heap[1].Value.Uint64(); used > 3*live+16<<20 {
 		runtime.GC()
 	}

@@ -88,6 +88,7 @@ func (s *server) restore(snapshot pbSnapshot) {
 	if !s.snapshotOvertakes && !s.hasUnorderedThreads {
 		s.applyAll()
 	}
+	// Keep the queued entries that the snapshot overtakes. Only an unordered thread applies them.
 	members := s.machine.members
 	for _, m := range s.applyQueue[len(s.overtaken):] {
 		var late []Applied

@@ -58,6 +58,7 @@ func (s *server) unstable() update {
 // members returns the configuration that the node uses for its quorums.
 func (s *server) members() Members {
 	t := s.tracker()
+	// Voters[1] is the outgoing half of a joint configuration.
 	return Members{Voters: kit.IDs(t.Voters[0]), Outgoing: kit.IDs(t.Voters[1]), Learners: kit.IDs(t.Learners, t.LearnersNext)}
 }
 

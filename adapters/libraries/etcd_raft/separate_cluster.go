@@ -35,13 +35,14 @@ func (s *server) checkSeparateCluster(random *rand.Rand) {
 	c.handle(1, Event{Type: "election_timeout"})
 	for range separateSteps {
 		leader, follower := c.servers[1], ids[1+random.IntN(len(ids)-1)]
+		// A case that is not possible now leaves its share of the 40 to the next one.
 		switch choice := random.IntN(40); {
 		case choice < 20 && len(c.inFlight) > 0:
 			i := random.IntN(len(c.inFlight))
 			m := c.inFlight[i]
 			c.inFlight = slices.Delete(c.inFlight, i, i+1)
 			c.handle(m.To, Event{Type: "deliver", Payload: m.Payload})
-		case choice < 28 && len(c.replies) > 0:
+		case choice < 28 && len(c.replies) > 0: // repeats an old message of a follower
 			c.handle(1, Event{Type: "deliver", Payload: c.replies[random.IntN(len(c.replies))].Payload})
 		case choice < 33:
 			c.handle(1, Event{Type: "propose", Command: "v1"})

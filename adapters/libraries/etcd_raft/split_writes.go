@@ -38,6 +38,8 @@ func (s *server) partsOf(u update) (parts []partialWrite) {
 			parts = append(parts, partialWrite{update{entries: u.entries[:count]}, u.lastKept()})
 		}
 	}
+	// A crash may follow the removal of conflicting entries, half of the new entries, or all of
+	// them without the HardState.
 	count := len(u.entries)
 	add(s.splitsAppends && u.lastKept() < s.lastQueued(), 0)
 	add(s.splitsAppends && count > 1, count/2)

@@ -46,7 +46,7 @@ func (c *cluster) aimErrors() bool {
 func (node *life) prepareCalls() {
 	aim := node.exposes
 	if aim == noDiskBug {
-		aim = shownLeftovers + diskBug(random.Intn(3))
+		aim = shownLeftovers + diskBug(random.Intn(3)) // any of the three bugs
 	}
 	switch aim {
 	case shownLeftovers:

@@ -34,7 +34,7 @@ func (node *life) checkRefusedVote(request *delivery) {
 	isVote := request.method == requestVote
 	followsOther := request.leader != "" && request.leader != addressOf(request.from) && !request.isTransfer
 	switch {
-	case followsOther || status == absent && index > 0:
+	case followsOther || status == absent && index > 0: // index 0 means that it knows no members
 	case isVote && node.term < request.term:
 		node.breaks(grantsVotes, "term", "stays in term %d after %v from server %d, which is %v", node.term, request.message, request.from, status)
 	case status == learner || d.end().isAhead(request.last):

@@ -23,6 +23,7 @@ const (
 	diskFaults             // see errors.go
 )
 
+// scenarios is indexed by the seed. A scenario that is listed more often gets more runs.
 var scenarios = [16]scenario{
 	shutdownRaces, shutdownRaces, shutdownRaces, shutdownRaces, shutdownRaces, shutdownRaces,
 	lastingFaults, lastingFaults, lastingFaults, lastingFaults,

@@ -19,6 +19,7 @@ func (c *cluster) leadInTurn() bool {
 	if c.template.ProtocolVersion < 3 { // it has no transfers
 		return c.writeAtLeader()
 	}
+	// The present leader comes first, so that the first write needs no transfer.
 	var order []int
 	locked(func() {
 		for _, node := range c.leaders() {
@@ -38,6 +39,7 @@ func (c *cluster) leadInTurn() bool {
 func (c *cluster) succeedAt(choose func(leader *life) int, name string, call func(*life) error) bool {
 	var leader *life
 	var done <-chan error
+	// isCall says that done belongs to the call itself, and not to a transfer before it.
 	var isCall bool
 	var next time.Time
 	key, problem := "no-answer", "no answer"
@@ -67,6 +69,7 @@ func (c *cluster) succeedAt(choose func(leader *life) int, name string, call fun
 		}
 		return false
 	}, func() {
+		// The problem becomes a part of the format, so its percent signs are escaped.
 		named := strings.ReplaceAll(problem, "%", "%%")
 		switch {
 		case leader == nil:

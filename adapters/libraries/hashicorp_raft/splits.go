@@ -71,6 +71,7 @@ func (node *life) splitsDeletion(first, last uint64) bool {
 	if first >= last || !node.splits("within DeleteRange") {
 		return false
 	}
+	// A truncation deletes from the end of the log, and a compaction from its start.
 	if middle := first + uint64(random.Intn(int(last-first))); last > d.base().index {
 		d.delete(middle+1, last)
 	} else {

@@ -68,6 +68,7 @@ func (node *life) blockedIn(within string) string {
 				}
 			}
 		}
+		// isLibrary now tells of the last line, the function with which the goroutine began.
 		counts := within == "" && isLibrary || slices.ContainsFunc(stack, func(f frame) bool { return f.Function == within })
 		// A heartbeat only waits for the replication that has started it.
 		if counts && len(stack) > len(node.stack) && (stack[0].Function != "heartbeat" || node.stack == nil) {

@@ -44,6 +44,7 @@ func (c *cluster) stopAtPanic() {
 // of the harness may have inherited its label.
 func (node *life) isPanicking() bool {
 	for _, routine := range node.routines() {
+		// The calling goroutine is the one that writes the profile.
 		if has := func(frame string) bool { return strings.Contains(routine, frame) }; has("pprof.(*Profile).WriteTo+") {
 			outermost := routine[strings.LastIndex(routine, "\n"):]
 			return strings.Contains(outermost, libraryPath+".") || has(libraryPath+".NewRaft+") || has(".handleConcurrently+")

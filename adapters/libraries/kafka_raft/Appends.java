@@ -72,6 +72,7 @@ final class Appends {
     var answers = driver.host.out.answers;
     try {
       int current = driver.client.leaderAndEpoch().epoch();
+      // Kafka's offsets begin at 0, and raft-ref's indexes at 1.
       index = driver.client.prepareAppend(current, List.of(command)) + 1;
       epoch = current;
       answers.add(new Protocol.Answer(command, "accepted", index, (long) epoch));

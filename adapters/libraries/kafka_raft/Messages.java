@@ -94,6 +94,7 @@ final class Messages {
           "last_log_index", asked.fetchOffset(), "last_log_term", asked.lastFetchedEpoch(),
           "end_index", end.endOffset(), "end_term", end.epoch());
     }
+    // The leader names a snapshot to fetch in place of the entries.
     if (part.snapshotId().epoch() >= 0) return refusal(term);
     var entries = new ArrayList<Protocol.Entry>();
     for (RecordBatch batch : FetchResponse.recordsOrFail(part).batches()) {

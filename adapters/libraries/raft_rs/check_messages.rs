@@ -29,6 +29,7 @@ impl Peer {
     fn check_outdated_request(&self, done: &Completed) {
         let Call::Step(request) = done.call else { return };
         let (config, term) = (self.config(), done.before.term);
+        // raft-rs answers only these requests of an older term, and drops the others.
         let is_due = match request.msg_type {
             MsgAppend | MsgHeartbeat => config.check_quorum || config.pre_vote,
             other => other == MsgRequestPreVote,

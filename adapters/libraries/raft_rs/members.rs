@@ -53,6 +53,7 @@ pub fn proposal(old: &Members, new: &Members, auto_leave: bool) -> Option<ConfCh
         };
         change.changes.push(single_change(id, change_type));
     }
+    // Without a joint configuration, the library changes at most one server.
     if new.outgoing.is_empty() {
         return (change.changes.len() <= 1).then_some(change);
     }

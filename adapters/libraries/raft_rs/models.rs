@@ -33,6 +33,8 @@ pub struct Random(u64);
 impl Random {
     /// Returns a number from `low` to `high`, inclusive.
     pub fn between(&mut self, low: u64, high: u64) -> u64 {
+        // These are Knuth's constants for MMIX. Only the high bits are used, since the low ones
+        // have short periods.
         self.0 = self.0.wrapping_mul(6364136223846793005).wrapping_add(1442695040888963407);
         low + (self.0 >> 33) % (high - low + 1)
     }

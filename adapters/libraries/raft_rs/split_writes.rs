@@ -23,6 +23,7 @@ impl Parts {
     /// Returns the contents between `old` and `new`: after the snapshot or the removal of
     /// conflicting entries, after half of the new entries, and after all of them.
     pub fn between(&self, old: &Image, new: &Image) -> Vec<Image> {
+        // `ends` gets the last index of the log in each of those contents.
         let (mut hard_state, mut ends) = (old.hard_state.clone(), Vec::new());
         let (base, last) = (new.log_view.base(), new.last_index());
         if self.has_snapshot {
@@ -38,6 +39,7 @@ impl Parts {
             ends.extend([first + (last - first) / 2, last]);
         }
         ends.dedup();
+        // With no hard state left to store, the last content is `new` itself.
         if hard_state == new.hard_state {
             ends.pop();
         }

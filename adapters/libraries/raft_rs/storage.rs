@@ -61,6 +61,7 @@ impl SharedEntries {
     /// Replaces all but the first `kept` entries. Other copies stay as they are.
     fn write(&mut self, kept: usize, entries: Vec<Entry>) {
         self.length = self.length.min(kept);
+        // Other copies may still use the entries beyond this one's end, so stop sharing.
         if self.length < self.all.borrow().len() {
             let prefix = self.read().to_vec();
             self.all = Rc::new(prefix.into());

@@ -33,7 +33,7 @@ impl Peer {
         self.report_snapshots();
         self.expect_heartbeats(|peer| {
             for _ in peer.node.raft.heartbeat_elapsed()..HEARTBEAT_TICKS {
-                peer.tick_to(2);
+                peer.tick_to(2); // far below the election timeout
             }
         });
     }

@@ -22,6 +22,7 @@ pub fn pipelined<'a>(
     client: &'a Client,
     requests: LocalBoxStream<'a, AppendRequest>,
 ) -> Responses<'a> {
+    // Each open call holds a clone, so the reference count tells whether any is in flight.
     let in_flight = Rc::new(());
     let calls = requests.map(move |request| {
         let (may_overtake, counted) = (Rc::strong_count(&in_flight) > 1, in_flight.clone());
@@ -36,6 +37,7 @@ pub fn pipelined<'a>(
             (result.map(|it| release::stream_reply(it, previous, last)).map_err(failed), is_whole)
         }
     });
+    // The state becomes `None` after a response that is not whole, which ends the stream.
     let responses = unfold(Some(calls.buffered(WINDOW)), |calls| async move {
         let mut calls = calls?;
         let (result, is_whole) = calls.next().await?;

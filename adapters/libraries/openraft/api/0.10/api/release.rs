@@ -70,6 +70,8 @@ pub fn fits_rules(current: &Members, wanted: &Members) -> bool {
         return new == old || *new == current.outgoing;
     }
     let shared = (old & new).len();
+    // The fewest shared voters that a majority of `count` voters includes. The majorities of both
+    // sets intersect if they need more than there are.
     let needed = |count: usize| (count / 2 + 1).saturating_sub(count - shared);
     (old ^ new).len() <= 1 || needed(old.len()) + needed(new.len()) <= shared
 }
