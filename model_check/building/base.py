@@ -69,6 +69,7 @@ class BuiltBase:
                 f"warning: the base's adapter lacks {listed(lacking, 6)}: an old bug that only "
                 "shows with that counts as new"
             )
+        # The base would refuse the option for large batches, and a start with some non-voters.
         if WIDE_LIMITS in lacking:
             options += ((WIDE_LIMITS, None),)
         base_lacks_membership = MEMBERSHIP.isdisjoint(init.features)

@@ -9,6 +9,8 @@ compiles is used: that of the declared version, or else the newest.
 
 By default the library is compiled with probes, so that a finding can be located in the source. If
 they do not compile, they are left out.
+
+A *kit* is raft-ref's library for writing adapters in one language.
 """
 
 from __future__ import annotations
@@ -75,6 +77,7 @@ def built(
         variants.insert(0, {**variants[0], **unreleased})
     key = _cache_key(choice, variants, checkout, instrumentation)
     with writing_to_cache():
+        # Look again under the lock, since another process may have built it meanwhile.
         while (build := cache.use(key, tools.program)) is None:
             with cache.locked(lambda: say(f"waiting for another build of {choice.name}")) as lock:
                 if cache.use(key, tools.program) is None:
@@ -124,6 +127,7 @@ def adapter_variants(library: Library, version: str | None = None) -> list[Files
         return [api for api in reversed(apis) if f"{name}.".startswith(f"{api.name}.")]
 
     own = layers(version or library.versions[0])[-1:]
+    # The version's own API first. Then the plain ones, before those that refine another.
     apis_in_order = sorted(apis, key=lambda api: (api not in own, len(layers(api.name))))
     return [
         common | dict(file for layer in layers(api.name) for file in read_files(layer).items())

@@ -113,6 +113,7 @@ class Cargo(Toolchain):
         manifest["dependencies"] = {package: {"default-features": False}}
         manifest.pop("features", None)
         self._write_project({**files, _MANIFEST: _manifest_text(manifest)})
+        # Limit the query to this platform, or Cargo would fetch the dependencies of all.
         hosts = re.findall(r"(?m)^host: (\S+)", self.run("cargo", "-vV"))
         query = "metadata", "--format-version=1", *(f"--filter-platform={host}" for host in hosts)
         try:
@@ -162,9 +163,8 @@ class Cargo(Toolchain):
             return manifest
         crates = {package: source / self.checkout.package}
         for directory in directories(source, DEEPEST_PACKAGE):
-            if (name := self.package_in(directory) or "").startswith(
-                f"{package}-"
-            ):  # as raft-proto
+            name = self.package_in(directory) or ""
+            if name.startswith(f"{package}-"):  # a companion crate, such as raft-proto
                 crates.setdefault(name, directory)
         for name in dependencies.keys() & crates.keys():
             del dependencies[name]["version"]

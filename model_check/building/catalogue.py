@@ -158,6 +158,7 @@ def choose(text: str, source: Path | None = None) -> LibraryChoice:
     name, at_sign, version = last.partition("@")
     known = libraries()
     folder: str | msgspec.UnsetType = msgspec.UNSET
+    # A slash may also be part of a wrong version, as in etcd-raft@release/3.6.
     if slash and text.partition("@")[0] not in known:
         copied = copied_library(folder := f"{above}/{name}")
         name = copied.name

@@ -123,6 +123,7 @@ def without_saved_runs(files: Files) -> Files:
             return False
         if name[1]:
             return content.startswith(f"# {name[1]}".encode())
+        # The run of an availability limit, which ends with a fault-free phase.
         return path.parent.name == "limits" and b"\nheal " in content
 
     return {name: text for name, text in files.items() if not is_saved_run(Path(name), text)}
@@ -169,6 +170,7 @@ def _work_files(root: Path) -> Iterator[Path]:
         others = []
     untracked = (
         path
+        # If Git lists nothing, this is no repository, or it ignores everything.
         for path in (others if tracked or others else _walked(root, is_skipped))
         if not is_skipped(path.parent) and path.lstat().st_size <= LARGEST_FILE
     )

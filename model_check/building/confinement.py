@@ -85,6 +85,7 @@ class Confinement:
         for (variable, default), names in _CACHES.items():
             folder = os.path.expanduser(settings.get(variable, default).partition(os.pathsep)[0])
             for path in (Path(folder, name) for name in names if os.path.isabs(folder)):
+                # Cargo's ".package-cache" entries are lock files, not folders.
                 if variable in needed and not path.name.startswith(".package"):
                     with suppress(OSError):
                         path.mkdir(parents=True, exist_ok=True)

@@ -4,6 +4,8 @@
 by ``raft-ref lab``. `Go` uses them to build an adapter, with the shared ``protocol.go``. The
 adapter's ``go.mod`` requires the chosen release, or gets a ``replace`` directive for a copy of the
 user's checkout. A library with its own threads is built to run in virtual time; see `go_runtime`.
+
+An *adapter* is a small program that links a Raft library, so that the checker can drive it.
 """
 
 from __future__ import annotations
@@ -227,6 +229,7 @@ class Go(Toolchain):
         for directive in json.loads(printed[printed.index("{") :]).get("Replace") or ():
             old, new = ("@".join(directive[side].values()) for side in ("Old", "New"))
             yield f"-replace={old}={new if 'Version' in directive['New'] else directory / new}"
+        # A replaced module still needs a version, whose major number must fit its path.
         major = re.search(r"[/.]v(\d+)$", module)
         yield f"-require={module}@v{major[1] if major else 0}.0.0"
         yield f"-replace={module}={directory}"

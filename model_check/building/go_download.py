@@ -3,6 +3,8 @@
 A release is an ordinary Go module. So any installed ``go`` can fetch it, with the user's proxies,
 credentials and checksum database. Only a machine without Go needs `_from_proxies`, which follows
 https://go.dev/ref/mod#goproxy-protocol.
+
+It is needed to build the *supervisor*, with which raft-ref checks a Raft as a Linux program.
 """
 
 from __future__ import annotations

@@ -165,6 +165,7 @@ def dependency_bugs(program: Path) -> Sequence[tuple[KnownMatch, StallSigns]]:
     for path, version, replacement in linked_modules(program):
         for bug in known_bugs_of(shipped[path]) if path in shipped and not replacement else ():
             if signs := bug.in_applications:
+                # Go's versions begin with a "v".
                 is_seen = version[1:] in (*bug.versions, *signs.versions)
                 found.append((KnownMatch(bug.name, bug.kind, is_seen, f"{path} {version}"), signs))
     return found
@@ -190,6 +191,7 @@ def matching_bugs(
     matches = {}
     for found, settings in findings:
         fitting = [
+            # `covers` is the exact fit. `accepts` also takes other violations after a race.
             ((entry.covers(found), len(entry.needs), len(bug.settings)), bug)
             for bug in bugs
             for entry in bug.signatures
@@ -261,6 +263,7 @@ def without_consequences(
         return run.of_finding
     for origin, signature in run.breaches:
         if any(bug.corrupts_state for bug in matching_bugs(bugs, [(signature, settings)])):
+            # A *breach* is a step that breaks a rule, and its ``action`` is its place in the run.
             early = [found for breach, found in run.breaches if breach.action <= origin.action]
             breaches = {found for _, found in run.breaches}
             after = AFTER + signature.violates

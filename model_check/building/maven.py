@@ -109,6 +109,7 @@ class Maven(Toolchain):
     @classmethod
     def build_of(cls, command: Sequence[str]) -> Path:
         """Return the directory of the build that a result of `command` starts."""
+        # The second word is "@" and the path of the build's file with options for the JVM.
         return Path(command[1].removeprefix("@")).parent
 
     def environment(self) -> Mapping[str, str]:
@@ -133,6 +134,7 @@ class Maven(Toolchain):
             "copy-dependencies", f"-Dlibrary.version={version}", f"-DoutputDirectory={jars}"
         )
         released = jars / f"{library.package.partition(':')[2]}-{version}.jar"
+        # The checkout's sources take the place of the released jar. Its dependencies stay.
         if self.checkout is not None:
             sources += (
                 source

@@ -123,7 +123,7 @@ def _blobs(
         blob = _Blob(folder, digest, int(length) if length.isdigit() else None, mode)
         if not is_wanted(prefix + name, blob.size or 0):
             continue
-        if kind != b"commit":
+        if kind != b"commit":  # which is a submodule
             yield prefix + name, blob
         elif (folder / name / ".git").exists():  # else today's build does without it, too
             if commit_of(digest.decode(), folder / name) is None:

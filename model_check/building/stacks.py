@@ -4,6 +4,8 @@ There is an entry point for each kind of build: `library_stack`, `project_stack`
 `stack_without_sources` for a jar. Each splits the output into stacks (goroutines, exceptions or
 backtraces), and maps the frames to source files. The result is the first stack with frames in the
 *protocol code*, the part of the target that implements Raft, as the filter ``has`` defines it.
+
+The `ProbeTable` has the target's source files, and finds the function at a line.
 """
 
 from __future__ import annotations

@@ -4,6 +4,10 @@ The user may name a shipped library, a project of their own, or just the command
 `loaders` has a subclass for each. A check asks the target to build and start the adapter, for an
 earlier version to compare with, or for a build that records coverage, and never asks which kind it
 is.
+
+An *adapter* lets the checker *step* a Raft, one event at a time. A Raft with its own threads has a
+*harness* instead, which runs a cluster by itself. A *profile* lists the allowed deviations from the
+paper. The *base* is the version before a change, and *probes* record which code runs.
 """
 
 from __future__ import annotations

@@ -3,6 +3,8 @@
 A subclass knows how to compile its language. This module has the common parts: it finds the library
 in a user's checkout, runs a tool, and turns the output of a failed tool into an error that says
 what to do.
+
+An *adapter* is a small program that links a Raft library, so that the checker can drive it.
 """
 
 from __future__ import annotations
@@ -174,6 +176,7 @@ class Toolchain(ABC):
         ] or [
             directory
             for directory in directories(source, DEEPEST_PACKAGE)
+            # Of Maven's ``group:artifact``, only the artifact names the directory.
             if cls.package_in(directory) == library.package.rpartition(":")[2]
         ]
         if not found:

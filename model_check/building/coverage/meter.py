@@ -108,6 +108,7 @@ class ProbeMeter(CoverageMeter):
         blocks = [
             (probe, hit)
             for probe, hit in zip(build.table.probes, hits, strict=False)
+            # A probe with the line 0 is only padding.
             if probe.line and self._counts(code, probe.file, probe.line)
         ]
         if build.language == "go":

@@ -84,6 +84,7 @@ class _LibraryTarget(Target):
 
     def first_profile(self, options: Iterable[tuple[str, str]] = ()) -> Profile:
         library = self.choice.library
+        # A profile lists the allowed deviations from the paper, and some options need another.
         special = (library.profile_with.get("=".join(option)) for option in options)
         return profile_named(next(filter(None, special), library.profile))
 

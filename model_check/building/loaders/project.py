@@ -4,6 +4,10 @@ That file has the commands that build and start the *adapter*, the program throu
 drives the Raft's servers. The Raft as it stands is built in the user's directory. An earlier
 revision, or a build that records coverage, is made in a copy; `model_check.building.projects` does
 that work.
+
+The *base* is the revision with which ``--against`` compares, and *probes* are inserted calls that
+record which code runs. A Raft ``runs_in_world`` if it has its own threads or is a whole program,
+and so runs in a simulated environment instead of one event at a time.
 """
 
 from __future__ import annotations

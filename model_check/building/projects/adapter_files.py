@@ -88,6 +88,7 @@ def lent_files(project: Project, today: Tree, base: Tree) -> set[str]:
         or not adapter_folders.isdisjoint(PurePosixPath(name).parents)
     }
     _refuse_moved(lent, today, base)
+    # An old build file is lent too if it has begun to mention the adapter or its folder.
     words = {b"adapter", *(os.fsencode(home.parts[0]) for home in adapter_folders)}
     return lent | {
         name

@@ -74,6 +74,7 @@ def choose_project_base(text: str, project: Project) -> ProjectBase:
         tree = _directory_tree(text, project, omissions)
     own = _own_project(project, tree, today, found.name)
     lent = set[str]()
+    # The base has no usable project file, so it borrows today's adapter.
     if own is None:
         lent = lent_files(project, today, tree)
         tree |= {name: today[name] for name in lent}

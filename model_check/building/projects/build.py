@@ -52,6 +52,7 @@ def build_project(
             if has_threads:  # the compiler would only name what the C code defines
                 refuse_cgo(project, environment, is_built=False)
             raise
+    # A whole Linux program runs under raft-ref's supervisor, and its adapter is a Python file.
     if project.table.program:
         _link_supervisor(project, say)
         return

@@ -51,6 +51,7 @@ def output_variables(tree: Tree, move: Relocation) -> dict[str, str]:
         for key, (variable, *_) in _OUTPUT_SETTINGS.items():
             base, folder = next(_settings(key, move.original / package), (move.original, ""))
             is_relative = not folder.startswith(("/", "{cargo-cache-home}"))
+            # A relative folder that the project itself sets moves with the copy by itself.
             if not (is_relative and base.is_relative_to(move.original)):
                 original = str(base / folder) if is_relative else folder
                 moved = move.text(original)

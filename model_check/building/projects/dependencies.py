@@ -93,6 +93,7 @@ def _candidates(root: Path) -> Iterator[Path]:
     """Yield the virtual environments, and the ignored paths with the names of dependencies."""
     paths = {marker.parent for marker in root.glob("*/pyvenv.cfg")}
     with suppress(GitFailed):  # without Git, nothing else is left out
+        # The ignored paths, with a wholly ignored folder as one entry.
         listed = git(root, "ls-files", "-z", "-oi", "--exclude-standard", "--directory")
         paths |= {root / os.fsdecode(name) for name in listed.split(b"\0")[:-1]}
     for path in sorted(path for path in paths if paths.isdisjoint(path.parents)):

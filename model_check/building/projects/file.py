@@ -6,6 +6,10 @@ through which the checker drives the user's own Raft.
 `find_project` searches upwards from a directory, and `read_project` checks the table ``[conform]``
 key by key, so that an error can name its line. The resulting `Project` turns the table into the
 command that starts the adapter. ``docs/reference/project-file.md`` describes the keys.
+
+With ``threads`` or ``program``, the Raft is not driven one event at a time. It runs by itself in
+the *world*, a program that simulates its clock, network and disk. A *profile* lists the deviations
+from the paper that a Raft is allowed, and may share the file.
 """
 
 from __future__ import annotations
@@ -152,6 +156,7 @@ class Project:
         elif self.table.program:
             world, supervisor, file = (str(self.directory / it) for it in (WORLD, SUPERVISOR, text))
             words = [world, "--", supervisor, str(self.directory), *_CLIENT, file]
+        # The shell gets the directory as $0, and the command as its other arguments.
         shell = "/bin/sh", "-c", 'cd "$0" && exec "$@"', str(self.directory)
         return *self.launcher, *variables, *shell, *words
 

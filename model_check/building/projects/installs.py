@@ -69,6 +69,7 @@ def redirected_installs(
     added = dict[str, str]()
     for name, below in _PREFIXES.items():
         moved = move.text(own := os.environ.get(name, ""))
+        # A folder inside the project moves with the copy. Any other is replaced.
         added[name] = str(move.install_folder / below) if moved == own else moved
     added["PATH"] = f"{move.install_folder}/bin:{settings.get('PATH', os.defpath)}"
     # The user's daemon would not be confined, and a confined daemon would fail the user's builds.

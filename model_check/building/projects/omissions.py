@@ -66,6 +66,7 @@ class Omissions:
     @property
     def note(self) -> str:
         """A sentence to append, on what was left out for its size; empty if nothing was."""
+        # Name at most the two top folders of each.
         tops = dict.fromkeys("/".join(name.split("/")[:-1][:2]) or name for name in self._bulk)
         places = listed(sorted(tops), 4)
         return places and (
@@ -117,6 +118,7 @@ class Omissions:
             is_own = matches(name, home) or matches(home, name)
             if not (has_code and is_own):
                 path = PurePosixPath(name)
+                # A part that is a single file counts as named if its folder is.
                 is_named = (path.parent if name in files else path).name in words
                 ranks[name] = has_code, is_own or is_named, -sum(files.values()), name
         return sorted(ranks, key=ranks.__getitem__)

@@ -111,7 +111,9 @@ def probed_project(
         say(f"building a copy of the project {purpose}{omissions.note}")
         name = "probes"
         settings = [*WITH_LINE_NUMBERS]
+        # The files to copy: the project's, and perhaps those of a Raft that it depends on.
         whole = tree
+        # With threads, a finding is located by repeating its seeded run on this build.
         repeats_runs = bool(project.table.threads) and not is_for_search
         if repeats_runs and (manifest := adapter_manifest(project)):
             program = project.directory / (project.program or "")
@@ -138,6 +140,7 @@ def probed_project(
 
         probed = with_dependencies_if_needed(project, edited, attempt, say)
     named = adapter_files(project, tree) if project.table.adapter_files else ()
+    # Sources from outside the project's tree, such as those of that dependency.
     shared = {file: text for file, text in probed.table.sources.items() if file not in tree}
     probed = replace(probed, shared_sources=shared, dependency_files=dependencies.keys())
     return replace(probed, adapter_files=named, declared=project.table.protocol_code)

@@ -30,6 +30,7 @@ from model_check.building.projects.omissions import is_build_file
 
 _PYTHON_MANIFESTS = "pyproject.toml", "setup.py", "setup.cfg"
 _MANIFESTS = "go.mod", "go.work", "Cargo.toml", "pom.xml", "package.json", *_PYTHON_MANIFESTS
+# A path that begins with "../", also directly after a compiler's -I, -L or -C.
 _UPWARD_PATH = re.compile(r"(?:(?<![\w./})*-])|(?<=-[ILC]))(?:\.\./)+(\w[\w./-]*)")
 _UNMOVED = "HOME", "PWD", "OLDPWD", "GOPATH", "_", *HOOK_VARIABLES
 
@@ -63,6 +64,7 @@ class Relocation:
         spellings += (
             str(it) for it in (logical, *logical.parents) if it.resolve() == self.original
         )
+        # The start of a path: not amid another, but perhaps after a flag such as -I, or file://.
         start = r"(?:(?<![\w./})*-])|(?<=-[ILC])|(?<=file://))"
         return re.compile(rf"{start}(?:{'|'.join(map(re.escape, spellings))})(?![\w.-])([\w./-]*)")
 
@@ -106,6 +108,7 @@ class Relocation:
             return shlex.quote(str(path)) if is_virtual_environment(path) else found[0]
 
         text = self._anchored(text, directory)
+        # A relative folder before "/bin/", as in ".venv/bin/python".
         text = re.sub(r"(?<![^\s;&(])[\w.][\w./-]*(?=/bin/)", shared, self.text(text))
         return text.replace("PYTHONPATH=", f"PYTHONPATH={shlex.quote(str(self.python_folder))}:")
 

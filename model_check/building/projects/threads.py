@@ -65,6 +65,7 @@ def threaded_environment(
     overlay = replace(overlay, replacements={**overlay.replacements, **vendored, **own})
     # Without paths, all projects and their copies share the compiled standard library.
     flags = [environment.get("GOFLAGS", ""), "-trimpath", overlay.write(place / "overlay.json")]
+    # Go splits GOFLAGS at spaces, unless a flag is quoted.
     flags[-1] = f'"{flags[-1]}"' if re.search(r"\s", flags[-1]) else flags[-1]
     return {**environment, **overlay.environment, "GOFLAGS": " ".join(flags).strip()}
 
@@ -136,6 +137,7 @@ def refuse_cgo(project: Project, environment: Mapping[str, str], *, is_built: bo
         is_own = Path(folder).is_relative_to(project.root) and "/vendor/" not in folder
         texts = {it.name: it.read_text("utf-8", "replace") for it in Path(folder).glob("*.go")}
         has_fallback = any(map(_WITHOUT_CGO.search, texts.values()))
+        # C code does no harm if a build without cgo skips the package, or has Go code for it.
         if folder not in imported or has_fallback or (is_built and not is_own):
             continue
         line = texts.get(name, "").partition('"C"')[0].count("\n") + 1
@@ -165,6 +167,7 @@ def build_world(project: Project, environment: Mapping[str, str]) -> None:
 def start_failure(command: tuple[str, ...]) -> str:
     """Return why the ``command`` of such a project cannot start its adapter; empty if it can."""
     with TemporaryDirectory(prefix="raft-ref-runs-") as scratch:
+        # With this variable, the world only checks that the adapter starts, and makes no run.
         settings = {"RAFT_REF_LAB_HELLO": "1", "RAFT_REF_LAB_SCRATCH": scratch}
         exit_code, output = run_tool(command, Path.cwd(), os.environ | settings)
     return (abridged(" ".join(output.split()), 400) or "no message") if exit_code else ""

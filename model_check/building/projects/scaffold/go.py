@@ -41,11 +41,13 @@ def on_kit(layout: Layout, kit: str = "go") -> Scaffold:
     folder = layout.folder
     own = layout.above("go.mod")[:1]
     work = layout.above("go.work")[:1]
+    # The manifests of the modules that the workspace lists.
     used = [
         file.parent / words[0] / "go.mod"
         for file in work
         for words in directives(read_text(file), "use")
     ]
+    # A go.mod to create, for a Raft that has none. `GOROUTINES` is the kit for a Raft with threads.
     added: dict[Path, str] = {}
     if kit == GOROUTINES and not own and not work and layout.checkout != folder:
         used, added = _modules_below(
@@ -54,6 +56,7 @@ def on_kit(layout: Layout, kit: str = "go") -> Scaffold:
     texts = {file: read_text(file) for file in (*own, *used, *work) if file.is_file()} | added
     modules = {_module_path(*it): it[0].parent for it in texts.items() if it[0] not in work}
     kit_manifest = kit_files(kit)["go.mod"]
+    # The kit's version of Go comes first, and then that of the user's nearest module.
     versions = [*map(go_version, [kit_manifest, *texts.values()])]
     version = max(versions, key=version_numbers)
     # The version of the main module decides how timers, HTTP routes and more behave.
@@ -152,6 +155,7 @@ def _module_path(manifest: Path, text: str) -> str:
 def _replacements(manifest: Path, text: str, folder: Path) -> Iterator[tuple[str, str]]:
     """Yield both sides of each ``replace``, for a go.mod in ``folder``: Go inherits none."""
     for words in directives(text, "replace"):
+        # A replacement is a folder (one word), or a module with its version (two).
         if words[-2:-1] == ["=>"]:
             yield " ".join(words[:-2]), _local(manifest.parent / words[-1], folder)
         elif words[-3:-2] == ["=>"]:

@@ -2,6 +2,9 @@
 
 They are an adapter to fill in, for the chosen language or *kit* (a library that does most of an
 adapter's work); the project file, which says how to build and start it; ignore rules; and a test.
+
+An *adapter* is the program through which the checker drives that Raft. A *skeleton* is an adapter
+without a kit, which speaks the protocol by itself.
 """
 
 from __future__ import annotations
@@ -46,6 +49,7 @@ def plan_project(
         scaffold = _around_example(folder)
         outputs = tuple[str, ...]()
         keys = {PROGRAM: True, "adapter": relative(folder / "adapter.py", layout.project)}
+        # The runs of a whole program are slow, so a quick check takes a quarter of the usual ones.
         keys["quick_share"] = 0.25
     else:
         scaffold = ON_KIT[kit](layout) if kit else _on_skeleton(language, layout)
@@ -57,6 +61,7 @@ def plan_project(
         lines = " and ".join(f"{key} = {quoted(value)}" for key, value in keys.items())
         scaffold.advice.append(("edit", f"{relative(file)}: under [conform], set {lines}"))
     else:
+        # Only a folder that surely holds no Raft is declared to be the adapter's own.
         may_have_raft = folder == layout.checkout or any(folder.glob("*"))
         scaffold.files[file] = render(
             "raft-ref.toml.jinja",
@@ -78,6 +83,7 @@ def plan_project(
 def _around_example(folder: Path) -> Scaffold:
     """Return the adapter of a program, and a server that needs only the standard library."""
     files = {folder / name: render(f"{PROGRAM}/{name}") for name in ("adapter.py", "example.py")}
+    # The example must run without raft-ref, so the toy's source replaces its import.
     toy = getsource(ToyRaft).replace("Json", "dict").replace(": Any", ": object")
     example = folder / "example.py"
     line = f"from {ToyRaft.__module__} import ToyRaft\n"

@@ -72,6 +72,7 @@ def on_kit(layout: Layout) -> Scaffold:
     dependencies = {"raft-ref-kit": relative(layout.project / KITS / "rust", folder)}
     if manifest.package and _is_library(home, manifest):
         dependencies[manifest.package.name] = relative(home, folder)
+    # No library crate was found, or it is a guess among the members of a workspace.
     if len(dependencies) == 1 or home != nearest:
         text = f"{relative(folder / 'Cargo.toml')} must depend on the library crate of your Raft"
         scaffold.advice.append(("see that", text))
