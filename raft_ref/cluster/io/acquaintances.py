@@ -125,6 +125,8 @@ class Acquaintances:
                 f"its log: restore that directory, or {REPLACE}",
                 "lost",
             )
+        # The epoch counts a server's starts. ``follows`` is None if the peer's directory does not
+        # have the run that this server has named in the handshake.
         if run.epoch <= last.epoch or said.follows is None:
             raise Refused(outdated_copy(peer), "lost")
         if said.follows != last:

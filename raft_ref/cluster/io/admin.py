@@ -140,6 +140,7 @@ class Admin:
                     leader = self._status_of(server).leader
                     if leader is None or leader not in self.addresses:
                         continue
+                    # From here on, a failure leaves the outcome unknown.
                     was_sent, before = True, was_sent
                     answer = self._ask(leader, order)
                     assert isinstance(answer, AdminAnswer)
@@ -150,6 +151,8 @@ class Admin:
                     return answer.text
                 if answer.outcome != "elsewhere":
                     raise AdminError(answer.text, answer.outcome)
+                # The server does not lead. It may have appended a change before it lost its
+                # leadership, but a transfer leaves nothing behind.
                 was_sent = before or not isinstance(order, TransferLeadership)
             is_silent = len(problems) == len(self.addresses)
             is_denied = is_silent and any(each.is_denied for each in problems.values())

@@ -229,6 +229,7 @@ class ClientConnection(BufferedProtocol):
         asyncio.get_running_loop().call_soon(self._handle_commands)
 
     def _is_busy(self) -> bool:
+        """Whether the next command must wait: for earlier reads, or for replies to drain."""
         if self._held is not None and self._reads:
             return True
         return len(self._replies) >= MAX_PIPELINED or self._unsent >= MAX_UNSENT
@@ -268,6 +269,7 @@ class ClientConnection(BufferedProtocol):
         self._schedule_writing(content)
 
     def _replied(self, pending: _PendingReply, reads: int, writes: int, reply: Reply) -> None:
+        """Take the reply to one request. Of ``reads`` and ``writes``, that of its kind is 1."""
         self._reads -= reads
         self._writes -= writes
         pending.content = content = self._resp.encode(reply)
@@ -362,6 +364,7 @@ class ClientConnection(BufferedProtocol):
             return
         limits = self._port.limits
         idle = now - self._last_active
+        # As in Redis, unread replies may exceed the soft limit only for so many seconds.
         _, soft, seconds = limits.client_output_buffer_limit
         if not soft or self._unsent <= soft:
             self._over_soft_limit_since = None

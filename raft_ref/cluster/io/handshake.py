@@ -235,6 +235,8 @@ class Connecting:
 
     def _introduce(self, last: ServerRun | None) -> bytes | None:
         said = self._introduction
+        # Vouch for the run that the peer remembers only if this directory has had it. Otherwise
+        # ``follows`` stays None, by which the peer recognizes an older copy.
         if said and (last is None or self._has_had(last)):
             said = replace(said, follows=last or said.run)
         return _encoder.encode(said) if said else None
@@ -351,6 +353,7 @@ class Accepting:
 
     def _welcome(self, hello: Hello, said: Introduction) -> bytes:
         this = self._identity
+        # A server that is no founder must have joined the running cluster.
         has_joined = said.stage is Stage.ESTABLISHED
         if hello.source == this.server or not (has_joined or hello.source in this.members):
             raise Refused(f"no other member is server {hello.source}: correct its id")

@@ -14,6 +14,10 @@ directory cannot be detected here. Other servers may notice it; see `acquaintanc
 
 Every format records its number in the column ``format`` of the table ``identity``, which is read
 before any other table.
+
+The *watermark* is a small file beside the database, with the number (*serial*) of the last
+transaction. Each *run*, or start, of the server has a random *token*. The *record* is one row with
+the server's other facts, such as its snapshot.
 """
 
 from __future__ import annotations
@@ -62,6 +66,8 @@ class InspectedDatabase:
             self.format = self._read_format()
             self._check_files()
             self._check_server(identity)
+            # Format 2 added the cluster's identity, 3 the record and the kinds of entries, and 4
+            # the runs and the serial.
             self.record = self._read_record() if self.format >= 3 else ServerRecord()
             self.persistent, self.note = self._read_state(has_kinds=self.format >= 3)
             self.identity = identity if self.format == 1 else self._read_identity(identity)
@@ -189,6 +195,7 @@ class InspectedDatabase:
         expected = entry_rows(log.snapshot_index + 1, entries, first)
         if log.last_index != last_index or any(map(ne, found, expected)):
             raise damaged(self._path, "the log is incomplete, or has a wrong checksum")
+        # The checksum is the fourth column of the query above.
         self.last_checksum = found[-1][3] if found else first
         if checksum != state_checksum(current_term, voted_for, last_index, self.last_checksum):
             raise damaged(self._path, "the checksum of term and vote is wrong")

@@ -220,6 +220,7 @@ class LocalCluster:
         self.members: dict[NodeId, Member] = {}
         """All servers that have a directory, also those that were removed."""
         found = self.discover()
+        # Once a server has joined, the directories need no longer match the first size.
         has_grown = any(member.settings.joins for member in found)
         if not has_grown and {member.path for member in found} != set(paths):
             raise SettingsError(
@@ -284,6 +285,7 @@ class LocalCluster:
     def unused_ports(self, count: int) -> list[int]:
         """Ports that are free, and not those of a server that is only down."""
         used = [(each.address, each.settings.client) for each in self.members.values()]
+        # Draw again until no port is that of a member.
         while {address.port for both in used for address in both} & {*(ports := free_ports(count))}:
             pass
         return ports

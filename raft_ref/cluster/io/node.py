@@ -6,6 +6,10 @@ asyncio. A *frame* is a message between servers, and a *job* is slow work on sna
 
 `LiveNode.run` is the loop that the package `raft_ref.cluster.server` describes: wait for inputs or
 for the server's deadline, handle them, and carry out the batch. Connections queue inputs meanwhile.
+
+An *order* is an operator's request. ``_others`` holds what the handshakes with peers have shown,
+and *news* is a change in that: a peer's new *run* (start), which must be stored, or a *verdict*
+that this server must stop, as after its removal.
 """
 
 from __future__ import annotations
@@ -97,6 +101,7 @@ class LiveNode:
             self._requests.execute, self._info, settings.limits, password, self._requests.read
         )
         self._jobs = JobThreads(settings.directory, self._job_done)
+        # The function says whether a write may briefly block the loop: no other request waits.
         self._saving = StorageThread(
             self._storage, self._metrics, lambda: self.server.open_requests <= 1
         )

@@ -68,6 +68,7 @@ class OpenRequests:
     def give_up(self, reason: str, older_than: Seconds = 0.0) -> int:
         """Reply to requests in place of the server; returns to how many."""
         before = perf_counter() - older_than
+        # The requests are in the order of their start times, which `each[1][1]` is.
         late = list(takewhile(lambda each: each[1][1] <= before, self._open.items()))
         for request, (*_, is_read) in late:
             self.reply(request, not_done(reason) if is_read else unknown(reason))

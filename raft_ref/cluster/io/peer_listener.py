@@ -119,6 +119,8 @@ class PeerListener:
             async with asyncio.timeout(HANDSHAKE_TIMEOUT):
                 await self._start_tls(writer, address)
                 source = await self._shake_hands(reader, writer)
+                # An operator (no ``source``) sends one request, which must arrive within the same
+                # time.
                 request = await wire.read_frame(reader, MAX_REQUEST) if source is None else b""
             self._strangers.pop(cast("asyncio.Task[None]", asyncio.current_task()), None)
             if source is not None:

@@ -95,6 +95,7 @@ class CommandParser:
         while self._missing == 0:  # neither an empty array nor an empty line is a command
             if _INLINE_START.match(self._unread, self._at):
                 words = self._inline()
+                # None is an incomplete line, and () an empty one, which is skipped.
                 if words != ():
                     return words
                 continue
@@ -120,6 +121,8 @@ class CommandParser:
         """The next command, if it is complete and as most are: within all limits, by far."""
         start = self._at
         window = bytes(self._unread[start : start + self._short])
+        # Such a command is "*2", "$3", "GET", "$1", "x", each followed by CRLF: after the count,
+        # lengths and words alternate. If a word contains CRLF, its length does not match.
         count = _SHORT_COUNTS.get(window[:4], 0)
         lines = window.split(b"\r\n", 2 * count + 1)
         words = lines[2:-1:2]

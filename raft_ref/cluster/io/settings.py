@@ -239,6 +239,7 @@ def _check_names_and_tables(content: Mapping[str, object]) -> None:
     for name, table in content.items():
         if name not in known:
             raise ValueError(f"there is no setting {name}; the settings are {', '.join(known)}")
+        # In TOML, a setting below a table's header belongs to that table, which is easy to miss.
         for key, value in table.items() if isinstance(table, dict) else ():
             if key in known:
                 raise ValueError(f"{key} is in [{name}]: move its line above the first table")

@@ -16,6 +16,11 @@ The database is locked while a server uses it. It records the server, the cluste
 founders, and a server does not start with the database of another server or cluster.
 
 A database of an earlier format is migrated in one transaction (see `migrations`).
+
+The *watermark* is a small file beside the database, which shows if transactions were lost. The
+*record* is one row with the server's other facts, among them the *base*: its snapshot. A *run* is
+one start of the server, numbered by its *epoch*. A *note* is opaque data that is stored with a
+change.
 """
 
 from __future__ import annotations
@@ -75,6 +80,7 @@ class SqliteStorage:
         accept: Callable[[InspectedDatabase], None] = lambda _: None,
     ) -> None:
         self._path = path
+        # `_is_sound` says that the last transaction has succeeded.
         self._has_compacted_rows = self._is_sound = False
         with storage_errors(path, "use"), ExitStack() as stack:
             if not path.exists():
@@ -113,6 +119,7 @@ class SqliteStorage:
             rows = list(entry_rows(change.start, change.entries, checksum or 0))
             self._database.executemany("INSERT INTO entry VALUES (?, ?, ?, ?, ?)", rows)
             self._last_index = change.start + len(rows) - 1
+            # Each row's checksum, its fourth column, also covers all entries before it.
             self._last_checksum = rows[-1][3] if rows else checksum or 0
             state = (change.current_term, change.voted_for, self._last_index)
             execute(
@@ -178,6 +185,8 @@ class SqliteStorage:
         if change.epoch is not None:
             record = replace(record, epoch=change.epoch)
         if base is not None:
+            # Entries after the snapshot continue their chain of checksums. Otherwise it begins
+            # anew.
             keeps_entries = change.start > base.index + 1
             at_base = self._checksum_at(base.index) or 0 if keeps_entries else 0
             record = replace(record, base=base, base_checksum=at_base)
@@ -316,4 +325,5 @@ def _members(identity: Identity) -> str:
 def _was_used(path: Path) -> bool:
     """Whether a file is a database that a server has opened, which sets its header to WAL mode."""
     with path.open("rb") as file:
+        # Bytes 18 and 19 of SQLite's header are the versions of its file format; 2 means WAL.
         return file.read(20)[18:] == b"\2\2"

@@ -3,6 +3,9 @@
 A server that is new to an existing cluster first asks a member for the *founders*, the first
 members (`join`). A server that has lost or rolled back its database could vote twice, so it refuses
 to start where the other files in its directory show that.
+
+A *run* is one start of the server. It has a rising *epoch*, a random token, and the random number
+of its data directory, by which peers notice a server that has lost or rolled back its data.
 """
 
 from __future__ import annotations

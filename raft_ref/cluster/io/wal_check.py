@@ -48,6 +48,7 @@ def find_damage(path: Path) -> str | None:
         return None
     magic, _, page_size, _, *salt, first, second = _HEADER.unpack_from(content)
     order = ">" if magic & 1 else "<"
+    # The last eight bytes of the header are the checksum of those before them.
     checksum = _checksum((0, 0), content[: _HEADER.size - 8], order)
     if magic & ~1 != _MAGIC or checksum != (first, second):
         return f"the header of {path.name} is damaged"
@@ -65,6 +66,7 @@ def find_damage(path: Path) -> str | None:
 def _frames(content: bytes, page_size: int) -> Iterator[_Frame]:
     size = _FRAME.size + page_size
     for start in range(_HEADER.size, len(content) - size + 1, size):
+        # `pages`, the size of the database, is only set in the frame that commits a transaction.
         _, pages, salt, other_salt, *checksum = _FRAME.unpack_from(content, start)
         page = content[start + _FRAME.size : start + size]
         checked = content[start : start + 8] + page

@@ -247,6 +247,7 @@ def _identity(value: Any) -> Any:
     return value
 
 
+# Raft's messages have the tags from 1 on. The other frames, above, have negative ones.
 _KINDS = tuple(_WireKind.of(kind, tag) for tag, kind in enumerate(members_of(Message), start=1))
 _BY_KIND: Mapping[type, _WireKind] = {each.kind: each for each in _KINDS}
 _BY_STRUCT: Mapping[type, _WireKind] = {each.struct: each for each in _KINDS}

@@ -9,6 +9,9 @@ The core decides whether a configuration is safe (`raft_ref.extensions.membershi
 also refuses one that is safe but would stop the cluster: a majority of the new voters must have
 answered the leader *since the order was given*. A server that is down can still be added, since a
 learner counts towards no majority (dissertation §4.2.1).
+
+The *roster* is the replicated record of the members' addresses, of the removed servers, and of the
+learners to promote. A method that returns a text says what the order still waits for.
 """
 
 from __future__ import annotations
@@ -94,7 +97,8 @@ class Administration:
                 )
 
     def raise_protocol(self) -> None:
-        """Append `PROTOCOL_ENTRY`, at most once a term, until it is applied."""
+        """Append `PROTOCOL_ENTRY`, at most once a term, until it is applied. From that entry on,
+        all servers apply commands by the rules of the present `VERSION`."""
         replica = self.replica
         state = self.replica.state
         if replica.state_machine.roster.protocol == VERSION or not self._leads:
@@ -159,6 +163,7 @@ class Administration:
         if len(members.servers) >= MAX_MEMBERS:
             return _refused(f"a cluster has at most {MAX_MEMBERS} members")
         replica.know(frozenset({server}))
+        # A configuration has only numbers, so an entry before it tells all servers the addresses.
         announcement = Announcement(server, order.promote, {**known, server: order.address})
         replica.step(ClientRequest(announcement.text))
         return self._change(open_order, replace(members, learners=members.learners | {server}))
@@ -213,6 +218,8 @@ class Administration:
         now = self.replica.now
         timing = self.replica.timing
         goal, began = self._rounds.get(learner, (0, -inf))
+        # A new round begins once the learner has reached the goal of the last. Four election
+        # timeouts lie between pauses, so that a slow learner cannot starve the clients.
         if has >= goal and now >= self.paused_until + 4 * timing.election_timeout:
             if now - began < timing.election_timeout:
                 self.paused_until = now + timing.election_timeout

@@ -77,6 +77,8 @@ class Coalescer:
                 if (before := pending.get(message.destination)) is not None:
                     if (both := _merged(self.config, before.message, message)) is not None:
                         after = _Pending(both, number, before.may_wait and after.may_wait)
+                    # They cannot be merged, so the earlier one leaves: with its own step, or, if it
+                    # has waited since an earlier batch of this term, with the present one.
                     elif before.step is not None:
                         leaving[before.step].append(before.message)
                     elif before.message.term == message.term:

@@ -164,6 +164,7 @@ class Downloads:
         self.current = None
         if failure.is_damage and current.is_resumed:  # a power cut may have damaged its beginning
             return
+        # Pause before the next attempt, so that a full disk or a bad snapshot causes no busy loop.
         self._not_before = now + 4 * self.timing.election_timeout
         if failure.is_damage:
             rejected = SnapshotRejected(current.file.checksum)

@@ -60,6 +60,7 @@ def _as_score(word: bytes) -> float | None:
     else:
         found = _DECIMAL.fullmatch(word)
         score = _as_decimal_score(word)
+    # A number with a digit other than 0 that comes out as 0 was too small to represent.
     return None if found and score == 0 and found[1].strip(b"0.") else score
 
 

@@ -178,6 +178,7 @@ def _changing(
     def command(store: Store, words: Words) -> Reply:
         key = words[1]
         container = _found(store, key, kind)
+        # A snapshot that is being written still reads this container, so change a copy.
         if isinstance(store, Overlay) and store.is_frozen(key):
             container = cast("C", container.copy())
         reply = change(container, words[2:])

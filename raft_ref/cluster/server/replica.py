@@ -138,6 +138,7 @@ class Replica:
         if timers.quorum <= now:
             timers.restart_quorum(now)
             self.step(QuorumCheck())
+        # This one timer is a leader's for heartbeats, and any other server's for elections.
         if timers.deadline <= now:
             if isinstance(self.state.role, Leader):
                 self.send_heartbeats()

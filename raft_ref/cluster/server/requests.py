@@ -182,6 +182,7 @@ class Requests:
 
         Those that are not decided within ``patience`` of the first call are closed as unknown.
         """
+        # Both dicts are in the order of insertion, so their first items have the oldest terms.
         _, forwarded_in = next(iter(self._forwarded.values()), (None, term))
         appended_in = min(next(iter(self._appended.values()), (term,)))
         if min(forwarded_in, appended_in) >= term:
@@ -247,6 +248,7 @@ class Requests:
         if answer.id.number not in self._forwarded:
             return
         request, term = self._forwarded.pop(answer.id.number)
+        # No reply means that the command is in no log: the receiver has stopped leading that term.
         if answer.reply is None:
             self._ended_term = max(self._ended_term, term)
             self._reject(request)

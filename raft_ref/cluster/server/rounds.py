@@ -57,6 +57,7 @@ class ThriftyRounds:
         if message.round > leader.reads.confirmed:
             self._fastest = [source, *(each for each in self._fastest if each != source)]
             return False
+        # It acknowledges no entry, and its sender counts for the quorum check already.
         return message.success and not message.match_index and source in leader.active
 
     def leaving(self, messages: list[Message]) -> list[Message]:

@@ -4,6 +4,10 @@ It adds to `raft_ref.step` what a pure function lacks: timeouts, clients' reques
 and its snapshots, and an operator. Everything about Raft itself is in `step`. The caller passes the
 time, and calls again when `Server.deadline` has passed. See the package docstring for who calls
 whom.
+
+The *core* is that pure Raft. A *frame* is a message between servers, a *job* is slow work on
+snapshot files, and an *order* is an operator's request. An *epoch* is a stored counter that rises
+with each start, so that a restarted server never repeats the number of a read request.
 """
 
 from __future__ import annotations
@@ -225,6 +229,8 @@ class Server:
                 self._requests.accept_forward(source, frame, self._led_term, deadline)
             case ForwardedReply():
                 self._requests.forward_answered(frame)
+            # The leader has this server's acknowledgement up to ``index``, so a shorter log lost
+            # data.
             case Reminder(term, index):
                 state = self.state
                 self.has_lost_entries |= state.current_term <= term and state.log.last_index < index
@@ -232,6 +238,7 @@ class Server:
                 self.snapshots.receive(source, frame)
 
     def _receive(self, message: Message) -> None:
+        # A server that is about to stop must not take over.
         if isinstance(message, TimeoutNow) and self.handover.has_begun:
             return
         if isinstance(message, InstallSnapshot):  # only a `SnapshotOffer` leads to its content
@@ -245,6 +252,8 @@ class Server:
             self.replica.heard[message.source] = self.replica.now
             hint = message.hint
             matched = leader.match_index[message.source]
+            # A hint without a term says that the follower's log is too short. Here it lacks entries
+            # that it has acknowledged, so tell it that it has lost data.
             if hint and hint.term is None and hint.index <= matched:
                 self._effects.frames.append((message.source, Reminder(message.term, matched)))
 
@@ -272,6 +281,7 @@ class Server:
         state = self.replica.state
         if not isinstance(state.role, Leader) or transfer.is_in_progress(state):
             return
+        # A new snapshot needs an entry after the damaged one.
         if self.snapshots.compaction.is_suspect and not state.log.entries:
             self.replica.step(ClientRequest(as_entry((as_text(NOOP),))))
 
@@ -284,6 +294,7 @@ class Server:
         leader = replica.leader
         term = replica.state.current_term
         waiting = requests.take_waiting(self._led_term)
+        # A client's commands must stay in order, so wait for those at an earlier leader.
         is_held = leader is None or requests.awaits_earlier_terms(
             term, replica.now, replica.timing.election_timeout
         )
@@ -341,6 +352,8 @@ class Server:
             tuple(effects.replies),
             tuple(effects.answers),
             tuple(effects.jobs),
+            # Whether the frames may leave while the change is still being written (dissertation
+            # §10.2.1).
             change is not None and _only_adds_entries(before, state, change),
         )
         self.replica.steps = []

@@ -94,6 +94,7 @@ class Snapshots:
                 if base and has_it and self._reading < MAX_READING:
                     self._reading += 1
                     self._effects.jobs.append(ReadChunk(source, base, offset, length))
+            # A follower has found the file damaged. A *suspect* snapshot is replaced by a new one.
             case SnapshotRejected(checksum):
                 self.compaction.is_suspect |= base is not None and base.checksum == checksum
             case _:

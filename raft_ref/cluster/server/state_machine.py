@@ -16,6 +16,9 @@ again.
 At most `MAX_SESSIONS` are kept. When there is one more, the least recently used one is dropped. The
 log determines which one that is, so all servers drop the same. A call in an unknown session is
 refused: it may repeat a call that was applied before the session was dropped.
+
+The *roster* is the replicated record of the members' addresses, which *announcements* in the log
+fill. It also has the version of the protocol, which decides the rules for numbers in commands.
 """
 
 from __future__ import annotations
@@ -163,6 +166,7 @@ class StateMachine:
 
     def _apply(self, words: Words) -> Reply:
         self._applied += 1
+        # The fast path: a valid command of the store, named in upper case.
         operation = self._operations.get(words[0]) if words else None
         if operation is not None and len(words) in operation.words:
             return operation.apply(self.store, words)

@@ -220,6 +220,7 @@ class Host:
         if isinstance(job, jobs.WriteSnapshot):
             delay = self.chance.expovariate(1 / WRITE_TIME)
         else:
+            # Other jobs run one after another, and each takes 0.2 to 5 ms.
             self._jobs_end = max(self._jobs_end, now) + self.chance.uniform(0.0002, 0.005)
             delay = self._jobs_end - now
 
@@ -282,12 +283,14 @@ class Host:
 
     def _continue_and_run(self, work: Coroutine[Delay, None, None]) -> None:
         if self._is_paused:
+            # The write has ended, but a suspended process cannot go on. Look again in 10 ms.
             self.queue.after(0.01, lambda: self._continue_and_run(work))
             return
         self._continue(work)
         self._run()
 
     def _wake_at(self, when: Seconds) -> None:
+        # Schedule a wake-up, unless one that comes early enough is still pending.
         if self._wakes_at > when or self._wakes_at <= self.queue.now:
             self._wakes_at = when
             self.queue.after(when - self.queue.now, self._run)

@@ -113,6 +113,7 @@ class SimulationRun:
     def run(self) -> None:
         """Run with faults, then without."""
         scale = self.scale
+        # The servers that clients use. The operator changes this list as it replaces them.
         public = list(self.hosts.values())
         for host in self.hosts.values():
             host.start()
@@ -139,6 +140,7 @@ class SimulationRun:
         latest = max(servers.values(), key=lambda each: each.state.commit_index, default=None)
         members = latest.replica.members.servers if latest else frozenset()
         servers = {number: each for number, each in servers.items() if number in members}
+        # The founders, and the servers that were added later.
         named = self._founders, tuple(self.hosts)[self.scale.servers :]
         recordings = (
             Recording(each.config, tuple(each.disk.trace), *named) for each in self.hosts.values()
@@ -178,6 +180,7 @@ class SimulationRun:
             self.new_server,
             self.new_driver,
             Disk(self.chance, PersistentState(log=Log(snapshot_members=founders))),
+            # Limits that are never reached turn snapshots off.
             SNAPSHOTS if self.scale.snapshots else SnapshotPolicy(entries=2**62, size=2**62),
             self.scale.traces,
         )

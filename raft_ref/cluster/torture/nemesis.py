@@ -3,6 +3,9 @@
 It takes the faults that `plan` has drawn, each at its time. It kills and pauses the servers'
 processes by signals, cuts their links at the proxies of `network`, and cuts their disks' `power`.
 At the end it repairs everything, so that the cluster must recover.
+
+In a *storm*, the network loses and delays many messages. A *supply* is the power of one server's
+disk.
 """
 
 from __future__ import annotations

@@ -46,6 +46,8 @@ class SystemCall(NamedTuple):
 
 def under_strace(command: Sequence[str], record: Path) -> list[str]:
     """A command that records its calls in a file. It is still the process that is started."""
+    # -D keeps the command as the direct child, -z records only successful calls, -y shows the paths
+    # of descriptors, and -xx and -s print all data in hexadecimal.
     options = ["-D", "-f", "--seccomp-bpf", "-qq", "-z", "-y", "-xx", "-s", str(2**22)]
     calls = ["-e", f"trace={_CALLS}", "-e", "signal=none"]
     return ["strace", *options, *calls, "-o", str(record), *command]
@@ -115,6 +117,7 @@ class VolatileDisk:
         elif call.name == "openat" and "O_CREAT" in call.rest:
             self._names[path] = _Inode()
         elif call.name in ("fsync", "fdatasync"):
+            # The sync of a directory makes exactly its present names durable.
             kept = {each: it for each, it in self._durable.items() if each.parent != path}
             self._durable = kept | {e: it for e, it in self._names.items() if e.parent == path}
         else:
@@ -138,7 +141,9 @@ class VolatileDisk:
         for path in sorted(present.keys() - image.keys(), reverse=True):
             (Path.rmdir if present[path] is None else Path.unlink)(self.root / path)
         write_image(
-            {path: it for path, it in image.items() if present.get(path, 0) != it}, self.root
+            # Write what differs. The default 0 equals neither a content nor a directory's None.
+            {path: it for path, it in image.items() if present.get(path, 0) != it},
+            self.root,
         )
 
     def _present(self) -> DiskImage:
@@ -208,6 +213,7 @@ class PowerSupply:
     def _new_disk(directory: Path) -> VolatileDisk:
         """Traces and logs are the observer's, and survive."""
         data = ("raft.db", "snapshot-")
+        # The directory itself has an empty name, and must not be ignored either.
         return VolatileDisk(directory, lambda path: not (path.name or data[0]).startswith(data))
 
 

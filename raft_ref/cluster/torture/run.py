@@ -249,6 +249,7 @@ class TortureRun:
 
     async def _poll(self) -> None:
         members = {each.number: each for each in self.nemesis.present}
+        # Any other server that has ended has crashed by itself.
         excused = self.nemesis.killed | self.nemesis.operator.leaving
         for number, member in members.items():
             if not member.is_running and number not in excused:
