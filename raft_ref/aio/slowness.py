@@ -55,9 +55,11 @@ def slow_part(setup: Setup) -> str:
         finally:
             signal.setitimer(signal.ITIMER_PROF, 0)
             signal.signal(signal.SIGPROF, before)
+        # A heartbeat consists of the leader's timeout, and a request and a reply per follower.
         seconds = (process_time() - start) / _HEARTBEATS / (2 * len(cluster) - 1)
         total = samples.total()
         del samples[""]
+        # Only a part that takes more than a third of the time is named.
         if seconds > _SLOW_SECONDS and 3 * max(samples.values(), default=0) > total:
             [(part, count)] = samples.most_common(1)
             return f"an event takes {1000 * seconds:.0f} ms, {count / total:.0%} of it in {part}"

@@ -84,6 +84,7 @@ def with_go_probes(
         lambda counter: f"{call}({first + int(counter[1])})",
         code.replace('_cover_atomic_ "sync/atomic"', imported),
     )
+    # Go's table has per block its first line, its last line, and both columns in one number.
     positions = re.findall(r"\t(\d+), (\d+), (0x\w+),", tables)
     sizes = re.findall(r"\t(\d+), //", tables)
     probes = []

@@ -38,6 +38,7 @@ def with_raft_modules(
     own = manifest.relative_to(root).as_posix()
     for module in linked_modules(program):
         name = f"{module.path}@{module.version}"
+        # The module cache writes a capital letter as "!" and the small letter.
         folder = cache / re.sub("[A-Z]", lambda it: f"!{it[0].lower()}", module.replacement or name)
         if module.replacement.startswith((".", "/")):
             folder = (manifest.parent / module.replacement).resolve()

@@ -76,6 +76,7 @@ def install(original: str, copy: str, source_folders: Sequence[str]) -> None:
     for prefix in (here, f"{here}/local"):  # where pip installs during the copy's build
         for folder in glob.glob(f"{glob.escape(prefix)}/lib*/*/*-packages"):
             site.addsitedir(folder)
+    # The folders that were just added come first; the sort is stable.
     sys.path.sort(key=lambda entry: entry in earlier)
     sys.meta_path.insert(0, finder)
     hidden = PathFinder.find_spec("sitecustomize")

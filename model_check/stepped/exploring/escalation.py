@@ -63,6 +63,7 @@ def escalation(
             seed=rule.id,
             before_each=deadline.check,
         )
+        # A stall or a crash does not count as an escalation.
         search.unwanted = {PROGRESS, TOTALITY}
         search.takes_any_damage = False
         if (run := _typical(search, {each.violates for each in known})) is None:

@@ -60,6 +60,7 @@ def _refuse() -> None:
 
 def _check_signal(event: str, arguments: tuple[Any, ...]) -> None:
     process, number = arguments
+    # Signal 0 is harmless: it only asks whether the process exists.
     if number and (event, process) != ("os.kill", os.getpid()):
         refuse_here("sends a signal to another process", _ADVICE)
     if number:
