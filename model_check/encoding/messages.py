@@ -189,6 +189,7 @@ def message_in(part: MessagePart) -> AdapterMessage:
             f"in `fields` of the {part.kind} from S{part.source} to S{part.destination}: {error}; "
             f"that kind has the fields {names}"
         ) from None
+    # The size is a rough number of bytes: the objects, and the text in both key and message.
     _MESSAGES.add(key, message, size=500 + 2 * len(key))
     return message
 

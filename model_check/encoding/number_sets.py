@@ -70,6 +70,7 @@ def numbers_in(items: NumberRanges) -> Set[int]:
             "a range of reads must be [first, last] with first <= last, and all together must have "
             f"at most {MAX_EXPANDED:,} numbers"
         )
+    # With a very high number, the bits would take too much memory: they stay 0, for a frozenset.
     bits = 0
     if all(each.stop <= MAX_EXPANDED for each in ranges):
         for each in ranges:
@@ -80,6 +81,7 @@ def numbers_in(items: NumberRanges) -> Set[int]:
 def lowest_absent(numbers: Set[int]) -> int:
     """The lowest positive number that is not among ``numbers``."""
     if isinstance(numbers, BitSet):
+        # Bit 0 is set, since 0 is not positive. Adding 1 carries into the lowest clear bit.
         taken = numbers.bits | 1
         return (~taken & (taken + 1)).bit_length() - 1
     return next(each for each in count(1) if each not in numbers)

@@ -17,6 +17,7 @@ from model_check.inputs.loggers import plain
 from raft_ref.support.text import listed, shortened
 
 _NUMBER = re.compile(r"-?[0-9]{1,20}")
+# A message's name in lower case without separators: the kind, and whether it is a reply.
 _KIND = re.compile(
     r"(?:msg|message|rpc)?(?:(?P<pre>(?:request)?prevote|prerequestvote)|(?P<vote>(?:request)?vote)"
     r"|(?P<snapshot>(?:install)?snap(?:shot)?)|(?P<now>timeoutnow)|app(?:end(?:entries|entry)?)?)"
@@ -51,6 +52,7 @@ def _by_stem(words: tuple[str, ...]) -> Mapping[str, str]:
 
 @lru_cache(maxsize=1024)
 def _stem(text: str) -> str:
+    """Return ``text`` without its qualifier, case and a word such as "State" around it."""
     name = plain(re.split(r"\.|::", text)[-1])
     return re.sub("^(?:raft)?(?:state|role)(?=.)|(?<=.)(?:state|role)$", "", name)
 
@@ -143,6 +145,7 @@ def _respelt_fields(value: dict[str, Any], shape: inspect.StructType) -> dict[st
     result = {}
     for key, each in value.items():
         field = fields.get(key) or fields.get(plain(key))
+        # An unknown key stays for the decoder to report, as does a second spelling of a field.
         if field is None or (field.encode_name != key and field.encode_name in value):
             result[key] = each
         else:

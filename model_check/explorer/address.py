@@ -120,6 +120,8 @@ class ClusterAddress:
         others = {name: given.pop(name) for name in (*_OF_NETWORK, "any_events") if name in given}
         term, index = (given.pop(name, 0) for name in _OF_AGE)
         age = ClusterAge(term=term or 1, index=index) if term or index else None
+        # A mutant brings the cluster and the extensions that its bug needs, unless others are
+        # given.
         if mutant:
             needed = ALL_MUTANTS[mutant].bounds
             given = {name: getattr(needed, name) for name in ("servers", *_OF_SERVERS)} | given
@@ -213,6 +215,7 @@ class RunAddress:
         made = (*self.made, *moves)
         runs = dict.fromkeys((self.run, *self.branches))
         run = next((each for each in runs if each[: len(made)] == made), made)
+        # A run that is only a beginning of the new one is no branch.
         left = tuple(each for each in runs if run[: len(each)] != each)
         keeps_pin = run[: self.pin] == self.run[: self.pin]
         return replace(
@@ -303,6 +306,7 @@ def branch_tree(runs: Iterable[Moves], start: int = 0) -> tuple[BranchNode, ...]
             groups.setdefault(run[start], []).append(run)
     nodes = []
     for group in groups.values():
+        # The runs are sorted, so all share what the first and the last share.
         first, last = group[0], group[-1]
         end = next((at for at, move in enumerate(first) if move != last[at]), len(first))
         nodes.append(BranchNode(start, first[:end], branch_tree(group, end)))

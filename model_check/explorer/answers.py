@@ -168,6 +168,7 @@ class ExplorerPages:
             return SCENARIOS[name].address()
         if name in ALL_MUTANTS:
             return self.address_of(ClusterAddress(mutant=name), kept_actions(name))
+        # Safety holds without such a rule, so a mutant that breaks it is opened, if there is one.
         if name in RULES_BY_ID and RULES_BY_ID[name].serves_liveness:
             mutant = next(iter(breaking(RULES_BY_ID[name])), "")
             return replace(self.opened(mutant) if mutant else RunAddress(), rule=name)
@@ -191,6 +192,7 @@ class ExplorerPages:
     def _source(self, cluster: ClusterAddress) -> ExploredSubject | TracedRun:
         if cluster.without:
             return subject_without(cluster.without)
+        # The address names the user's own code, a core or a mutant from outside the catalogue.
         if (named := cluster.named_core).is_own:
             if named != self._own:
                 raise AddressError(

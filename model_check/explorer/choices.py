@@ -117,6 +117,8 @@ def events_at(position: LivePosition, server: NodeId) -> Iterator[Choice]:
             yield _choice(position, server, event, label, move)
         elif isinstance(event, ExtensionEvent):  # listed only while its timer runs
             continue
+        # An impossible event is listed with its reason; but not in a recording, which lacks most
+        # events, and no write at a server that has no asynchronous disk.
         elif position.subject.kind != "recording" and (move.word != "write" or disk_of(state)):
             yield Choice(label, reason=reason_against(state, event))
     yield from _changes_of_members(position, server, standard)
@@ -128,6 +130,7 @@ def _changes_of_members(
     """Yield a choice with the changes that a leader accepts, and one per reason for a refusal."""
     log = position.servers[server - 1].log
     old = log.members_at(log.last_index) or _everyone(position)
+    # The changes by the reason for their refusal. None has those that the leader accepts.
     steps: dict[RefusalReason | None, list[tuple[Move, str, str]]] = {None: []}
     for request in offered_changes(old, possible):
         label = describe_members(request.members)
@@ -203,6 +206,7 @@ def _choice(position: LivePosition, server: NodeId, event: Any, label: str, move
     if not outcomes:
         why = _NO_STEP.get(position.subject.kind, "The server waits for its disk.")
         return Choice(label, reason=RefusalReason(why))
+    # With leases, the assumption about clocks may forbid a timer that the server could handle.
     is_limited = position.subject.setup.bounds.assumptions and move.word in EVENTS
     if is_limited and position.system.take(position.state, Occur(server, event)) is None:
         return Choice(label, reason=RefusalReason(_TOO_EARLY))

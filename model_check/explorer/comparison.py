@@ -60,6 +60,8 @@ def _just_sent(position: LivePosition) -> tuple[AnyMessage, ...]:
 def _counterpart(
     core: LivePosition, action: SubjectAction, core_message_for: dict[AnyMessage, AnyMessage]
 ) -> Move:
+    """Return the core's move for ``action``, with its own message and its first choice of step."""
+    # The number 0 means that the core has never sent this message.
     if not isinstance(action, Occur) and not move_for(core, action).number:
         action = replace(action, message=core_message_for.get(action.message, action.message))
     return move_for(core, action if isinstance(action, Lose) else replace(action, choice=0))

@@ -29,6 +29,7 @@ from spec.rules import RULES_BY_ID
 def replay_of(positions: Sequence[RunPosition]) -> Replay[Any, Any, Any, Any]:
     """The run from the first of ``positions`` to the last, with the first thing wrong in it."""
     alarms = (alarm for each in positions[1:] for alarm in each.alarms if alarm.is_certain)
+    # The first violated property; only without one, the first broken rule.
     first = min(alarms, key=lambda alarm: alarm.name in RULES_BY_ID, default=None)
     violation = None if first is None else Violation(first.name, first.explanation)
     moments = tuple(each.moment for each in positions[1:] if each.moment is not None)
@@ -57,6 +58,7 @@ def exports(
     played = replace(run, moments=moments)
     if subject.kind == "rules":  # only the explorer can tell these servers which step to take
         return forms
+    # This is None for raft-ref's own Raft and its mutants, which need no adapter.
     setup = subject.adapter_setup
 
     def schedule() -> str:

@@ -60,6 +60,7 @@ def inbox_of(position: LivePosition, server: NodeId, *, whole: bool, folds: bool
     refused = list[Choice]()
     for sent in flying if whole else flying[:EXAMINED]:
         choice = arrival_of(position, sent)
+        # On an ordered link, even a message without an effect must arrive before those behind it.
         clears_the_way = position.system.network.keeps_order and on_link[sent.message.source] > 1
         if not folds:
             shown.append(choice)

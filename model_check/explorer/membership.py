@@ -40,6 +40,7 @@ def offered_changes(old: Members, events: Iterable[object]) -> list[ChangeReques
     """The requests among ``events`` that change a few voters, or one learner."""
 
     def is_small(new: Members) -> bool:
+        # If the learners stay, but for promoted ones, only the number of changed voters matters.
         if new.learners == old.learners - new.voters:
             return len(new.voters ^ old.voters) <= MOST_VOTERS_CHANGED
         is_demotion = new.learners == new.voters ^ old.voters

@@ -58,6 +58,8 @@ def outlook(position: LivePosition) -> Outlook | None:
         return Outlook(winners)
     future = _Future(position)
     entries = {log[:end] for log in future.logs.values() for end in range(1, len(log) + 1)}
+    # The longest entry that is safe. All before it are safe, too, and all after it are at risk if
+    # each entry that directly follows it is.
     kept = next(filter(future.keeps, sorted(entries, key=len, reverse=True)), ())
     following = (entry for entry in entries if entry[:-1] == kept)
     return Outlook(winners, len(kept), all(map(future.can_lose, following)))
@@ -135,6 +137,7 @@ class _Future:
             own = _rank(self.logs[server])
             willing = [voter for voter, log in self.logs.items() if _rank(log) <= own]
             if self._can_lead(server, willing):
+                # A rival that leads its term can append any number of entries of that term.
                 ranks.append((server, (self._states[server].current_term, inf)))
         return any(self._members.is_quorum(self._voters(rank) | {each}) for each, rank in ranks)
 
@@ -152,6 +155,7 @@ class _Future:
         raised = max(map(_rank, logs - holding), default=(0, 0))
         while raised != best:
             best = raised
+            # The servers that may lose the entry, or vote for a rival of the rank `best`.
             weak = frozenset(
                 server
                 for server, own in self._ever.items()

@@ -83,6 +83,8 @@ def statuses(positions: Sequence[LivePosition]) -> Iterator[CheckStatus]:
         for each in checker.rules
         if each.group != "snapshot" or has_snapshots or each.id in alarms
     ]
+    # A check is unknown if it needs a hidden field, if an allowed deviation relaxes it, or if the
+    # monitor could not decide it.
     unknown = {each.name for each in properties if each not in here.subject.properties}
     unknown |= {rule.id for rule in rules if rule.observes & checker.unobserved}
     unknown |= {each.rule.id for each in checker.profile.deviations} | set(here.monitor.undecided)
@@ -111,6 +113,8 @@ class RunPage:
         self.name = source.name
         self.trace = source if isinstance(source, TracedRun) else None
         self.subject = None if isinstance(source, TracedRun) else as_needed_for(source, address.run)
+        # A deviation is a known, safe departure from the rules. The page names those that were
+        # allowed only because this run needs them.
         given = source.checker.profile.deviations if isinstance(source, ExploredSubject) else ()
         in_force = self.subject.checker.profile.deviations if self.subject else ()
         self.tolerated = [each for each in in_force if each not in given]
@@ -129,6 +133,7 @@ class RunPage:
         _require_at_most("only", address.only or 0, len(self.here.servers))
         self._live = live[: self.at + 1]
         kind = self.subject.kind if self.subject else None
+        # Beside faulty servers, the page shows what raft-ref's own Raft does on the same actions.
         self.core = core_beside(self._live) if kind in ("mutant", "rules") else None
         self.outlook = outlook(self._live[-1]) if live else None
         self.goals = {} if kind in (None, "recording") else goals(self._live[-1])

@@ -250,6 +250,7 @@ def _why_rejected(state: NodeState, request: AppendEntries) -> RefusalReason | N
 def _why_not_elected(
     before: NodeState, reply: RequestVoteReply, after: NodeState, tally: Tally
 ) -> RefusalReason | None:
+    # Nothing needs explaining if the reply has changed the server's term, or has elected it.
     if reply.term != before.current_term and after != before:
         return None
     if isinstance(after.role, Leader) and not isinstance(before.role, Leader):

@@ -264,6 +264,7 @@ def _step(
 def _messages_after(
     before: LivePosition, move: Move, moment: SubjectMoment
 ) -> Iterator[SentRecord]:
+    """Yield the records of all messages after ``move``. One that is sent again keeps its number."""
     new = dict.fromkeys(() if moment.outcome is None else moment.outcome.messages, True)
     for record in before.messages:
         is_sent_again = new.pop(record.message, False)

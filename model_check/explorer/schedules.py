@@ -62,6 +62,7 @@ def on_adapter(schedule: Schedule | TextSchedule, setup: AdapterSetup) -> Played
     if played.verdict == "inconclusive":
         raise AddressError(played.reason)
     run = played.replay.run
+    # A run that stalls ends with a fault-free healing phase, which begins at this action.
     healed = run.violation.begins if isinstance(run.violation, Stall) else len(run.moments)
     kept = (*run.moments[:healed], *filterfalse(_is_idle_timer, run.moments[healed:]))
     unmet = played.reason if played.verdict == "unexpected" else ""
@@ -89,6 +90,7 @@ def on_core(saved: SavedReport | TextSchedule) -> tuple[ClusterAddress, PlayedAc
         raise AddressError(str(error)) from None
     setup = setup_for(saved, mutant_adapter.COMMAND, PAPER)
     bounds = replace(bounds, max_writes=UNBOUNDED.max_writes)
+    # A schedule that lets leases expire by hand may break the assumption about clocks.
     if LEASES in saved.manual and bounds.reads == "lease":
         bounds = replace(bounds, clocks="arbitrary")
     played = on_adapter(saved, setup)

@@ -83,6 +83,7 @@ class TracedRun:
 def traced_run(trace: Trace, profile: Profile, fallbacks: Fallbacks = ()) -> TracedRun:
     """Judge ``trace``, and put its steps into an order in which they may have happened."""
     verdict = judge_with_fallbacks(trace, profile, fallbacks)
+    # A potential violation is one that a line missing from the trace might explain.
     found = (*verdict.potential_violations, *filter(None, [verdict.violation]))
     by_place = {each.step.place: each for each in found}
     states = [NodeState()] * max(trace.listed)
@@ -140,6 +141,7 @@ def _log_after(log: Log, seen: ObservedFields) -> Log:
     if not isinstance(seen.log, LogChange):
         return log
     kept = seen.log.start - 1
+    # The entries before the change are not known, so they are shown as a snapshot of term 0.
     if not log.snapshot_index <= kept <= log.last_index:
         log = Log((), kept, 0)
     entries = log.entries[: kept - log.snapshot_index] + seen.log.entries

@@ -127,6 +127,7 @@ class _WireActions:
         request = self._wire.request_of(record)
         if request is not None:
             return self._of_call(line, record, request)
+        # A life is a server from one start ("up") to its crash; `owners` has the server of each.
         if event not in ("up", "apply") or record["life"] not in self._wire.owners:
             return None
         server = self._numbers[self._wire.owners[record["life"]]]
@@ -167,6 +168,9 @@ class _WireActions:
             return _WireAction(server, Deliver(message), "", self._states[server], [shown])
         server = message.source
         state = self._states[message.source]
+        # A vote request shows a candidate, and a leader's request a leader. A vote, an
+        # acknowledgement or a later term shows a follower. Some Rafts send those as requests of
+        # their own (`RESPONSES`), and others as replies.
         if reply is None and is_binding and (is_vote or request.kind in LEADER_REQUESTS):
             role: RoleName = "candidate" if is_vote else "leader"
             state = self._update(server, request.term, role, server)

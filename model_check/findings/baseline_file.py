@@ -123,11 +123,13 @@ def signature_in(table: dict[str, object], conditions: Collection[str]) -> Signa
         msgspec.ValidationError: if it is malformed, or has an unknown name.
     """
     entry = msgspec.convert(table, _Entry)
+    # An entry of version 1 has only the finding's English text, from which its key follows.
     if (key := entry.key) is None:
         if entry.detail is None:
             raise msgspec.ValidationError("Object missing required field `key`")
         key = key_of_detail(entry.violates, entry.detail)
     _require_known("rule or property", [entry.violates], _NAMES)
+    # The names of an adapter's own events are not known here, so they are not checked.
     general = (
         condition for condition in entry.needs if not re.fullmatch(CUSTOM + NAME_PATTERN, condition)
     )

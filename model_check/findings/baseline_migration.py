@@ -32,9 +32,12 @@ def key_of_detail(violates: str, detail: str) -> str:
     'answer-to/PreVote'
     """
     for kind, keys in released_keys().items():
+        # Crashes (`TOTALITY`) have a table of their own, which applies to nothing else.
         if (kind == "failures") != (violates == TOTALITY):
             continue
         for text, key in sorted(keys.items(), key=lambda row: "{" in row[0]):  # exact texts first
+            # The parts alternate between literal text and the names of placeholders, as in
+            # ``{kind}``.
             parts = re.split(r"\{(\w+)\}", text)
             if match := re.fullmatch("(.*)".join(map(re.escape, parts[::2])), detail):
                 return key.format_map(dict(zip(parts[1::2], match.groups(), strict=True)))

@@ -129,6 +129,7 @@ def without_variations(conditions: frozenset[str], name: str) -> frozenset[str]:
     kept.update(condition for condition in conditions if condition.startswith((DUPLICATE, CUSTOM)))
     if name in COUNTING:
         kept |= {JOINT, LEARNER}
+    # If nothing would remain, all stay: a record without conditions would cover too much.
     return conditions & kept or conditions
 
 
@@ -137,6 +138,7 @@ def essential(conditions: frozenset[str]) -> frozenset[str]:
     it may have a ``learner`` because it demotes a server where a removal would do."""
     duplicates = (condition for condition in conditions if condition.startswith(DUPLICATE))
     telling = {RESTART, COMPACTION, TRANSFER, CHANGE, *duplicates}
+    # The first of these three sets that is not empty decides.
     return unusual(conditions) or conditions & {OLD_CLUSTER} or conditions & telling
 
 

@@ -158,6 +158,7 @@ class Consequence:
     def order(self) -> tuple[int, int]:
         """A sort key that puts the worst consequence first; see `rank_of_consequence`."""
         if self.kind in ("unknown", "none"):
+            # Without a consequence, causes that put data at risk come before those that do not.
             is_safe = all(map(risks_no_data, self.rules)) and not self.promise
             within_kind = rank(self.violated[0]) if self.violated else is_safe
             return CONSEQUENCE_KINDS.index(self.kind), within_kind
@@ -207,6 +208,7 @@ class Consequence:
 
     def including(self, milder: Consequence) -> Consequence:
         """Return these consequences joined with those of a ``milder`` cause of the same bug."""
+        # `hangs` and `survives` describe a crash, so they come from a cause that has one.
         failing = self if TOTALITY in self.violated else milder
         both = replace(
             self,
@@ -231,6 +233,7 @@ class Consequence:
         found = [*dict.fromkeys(map(self._words, self.violated))]
         if found and self.together_with:
             found[0] += f", {self.together_text}"
+        # Nothing is worse than damaged data, so how far the search went does not matter then.
         is_final = bool(found) and self.violated[0] in DATA_DAMAGE
         is_searched = self.steps or self.stopped_by or not found
         if is_searched and not is_final:

@@ -195,6 +195,7 @@ def _has_visible_leader(
     steps: Sequence[MonitoredStep], term: Term, besides: NodeId | None = None
 ) -> bool:
     """Whether a leader of ``term`` still leads, or has reached a server, committed or answered."""
+    # For each server that has led the term, but for ``besides``: whether it still does.
     leads: dict[int, bool] = {}
     for step in steps:
         event = step.event
@@ -206,6 +207,7 @@ def _has_visible_leader(
                 return True
         elif step.node in leads:
             leads[step.node] = False
+        # A message that the rules cannot read may have shown its sender as the leader.
         if isinstance(event, UnknownMessage) and event.source in leads:
             return True
         sent = event.message if isinstance(event, Receive) else None

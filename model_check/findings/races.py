@@ -26,6 +26,8 @@ from model_check.findings.signature import Signature
 
 def accepts(entry: Signature, found: Signature, unusual: frozenset[str]) -> bool:
     """Return whether ``entry`` accepts the finding, given the target's ``unusual`` conditions."""
+    # The entry blames the loss of unsynced data in some files. If the finding has also shown with
+    # those files spared, it has another cause.
     if LOST_WRITE in entry.needs and found.spared is not None and entry.files <= found.spared:
         return False
     follows_the_race = bool(entry.needs & unusual) and entry.needs <= found.needs

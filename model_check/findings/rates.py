@@ -36,6 +36,7 @@ def exceeds(seen: int, runs: int, rate: float) -> bool:
     """
     if seen <= rate * runs:
         return False
+    # The bound is exp(-runs * D), where D is the relative entropy of the seen share to `rate`.
     outcomes = (seen, rate), (runs - seen, 1 - rate)
     exponent = sum(count * log(count / (runs * share)) for count, share in outcomes if count)
     return exponent > -log(_CHANCE)

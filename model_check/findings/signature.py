@@ -92,12 +92,14 @@ class Signature:
 
     def covers(self, other: Signature) -> bool:
         """Return whether ``other`` has this rule and key, and all of these conditions."""
+        # An old entry for a promise on timers also covers the rules that have replaced it.
         if other.violates in _RULES_OF_PROMISE.get(self.key, ()) and is_promise(self.violates):
             return other.violates == "TIMER-VARIES" or self.needs <= other.needs
         return (
             self.violates == other.violates
             and (self.key in ("", other.key) or self.key in other._wider_keys)
             and self.needs <= other.needs
+            # Each field of the step that this entry restricts must be present, and allowed.
             and all(set() < other.values(name) <= self.values(name) for name, _ in self.step)
         )
 
@@ -113,6 +115,7 @@ class Signature:
         if len(self._stall_keys) != 2:
             return self._stall_keys
         goal, symptom = self._stall_keys
+        # A server that is stuck in this way makes the cluster miss one of several goals, by chance.
         goals = QUORUM_GOALS if symptom == TERM_NOT_LEARNT else (goal,)
         symptoms = [*filter(None, (symptom, self.other_symptom))]
         return [goal, *symptoms, *map("/".join, product(goals, symptoms))]
@@ -149,6 +152,7 @@ class Signature:
     @property
     def of_cause(self) -> Signature:
         """A wider signature, which covers the violations that probably have the same cause."""
+        # Most keys are dropped. A compound rule keeps its key, and a stall its symptom or goal.
         key = self.key if self.violates in _COMPOUND_RULES else "".join(self._stall_keys[-1:])
         needs = self.needs & {CHANGE} if key == NON_VOTER_SILENT else self.needs
         return Signature(self.violates, key, essential(needs))

@@ -40,6 +40,7 @@ def _leaving(step: MonitoredStep) -> list[Message]:
     before, after = disk_of(step.before), disk_of(step.after)
     if before is None or after is None or isinstance(step.event, Restart):
         return made
+    # With an asynchronous disk, a message leaves once it no longer waits for a write.
     waited = [message for write in before.writes for message in write.messages]
     return [message for message in waited + made if not is_waiting(message, after)]
 
@@ -59,6 +60,7 @@ def _is_crash_without_disk(step: MonitoredStep) -> bool:
 
 
 def _of_vote(steps: Sequence[MonitoredStep]) -> str | None:
+    """A forgotten vote is seen once the server's messages name two candidates in one term."""
     last = steps[-1]
     in_term = (it for it in _sent_by_last_server(steps) if it.term == last.after.current_term)
     candidates = {*map(shown_vote, in_term)} - {None}
@@ -70,6 +72,7 @@ def _of_vote(steps: Sequence[MonitoredStep]) -> str | None:
 
 
 def _of_term(steps: Sequence[MonitoredStep]) -> str | None:
+    """A fallen term is seen if the server votes or acknowledges below a term that it has sent."""
     last = steps[-1]
     highest = max((message.term for message in _sent_by_last_server(steps)), default=0)
     if highest <= last.after.current_term and _is_crash_without_disk(last):
@@ -84,6 +87,7 @@ def _of_term(steps: Sequence[MonitoredStep]) -> str | None:
 
 
 def _of_commit(steps: Sequence[MonitoredStep]) -> str | None:
+    """A changed committed entry is seen if the server acknowledges its replacement."""
     last = steps[-1]
     before = last.before
     index = next(differences(before.log, last.after.log, until=before.commit_index), None)
@@ -96,6 +100,7 @@ def _of_commit(steps: Sequence[MonitoredStep]) -> str | None:
 
 
 def _of_overwritten_entry(steps: Sequence[MonitoredStep]) -> str | None:
+    """An entry that a leader overwrites is seen if another server may have it."""
     before = steps[-1].before
     after = steps[-1].after
     index = next(differences(before.log, after.log, until=before.log.last_index), 0)

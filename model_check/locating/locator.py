@@ -72,6 +72,7 @@ class Locator:
     def location(self, evidence: Evidence) -> CauseLocation:
         """Return the places for one cause. Without probes, there is at most a crash's stack."""
         run = evidence.run
+        # `code` tells which functions of the build may be named as suspects.
         if run is None:
             code = self.build.suspect_code(range(len(self.build.table.probes)))
             functions = []
@@ -96,6 +97,7 @@ class Locator:
         return self._rankings[passing]
 
     def _may_be_named(self, function: SourceFunction, code: CodeFilter) -> bool:
+        """Whether ``code`` admits the function, or it has changed in a build of only the Raft."""
         is_changed_raft = function in self.changed and self.build.has_only_the_raft
         return code(function.file, function.name) or is_changed_raft
 
@@ -139,6 +141,7 @@ class Locator:
         frames = self.build.stack(clue.stack, self.build.may_be_at_fault)
         while clue.is_of_error and len(frames) > 1:
             lines = self.build.table.sources[frames[0].file].split("\n")[frames[0].line - 1 :]
+            # In Go, the call and its ``if err != nil { return err }`` take up to three lines.
             if not _PASSES_ERROR_ON.search("\n".join(lines[:3])):
                 break
             del frames[0]

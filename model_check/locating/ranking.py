@@ -113,6 +113,7 @@ class FunctionRanking:
 
         ``stack`` has the names of the functions on the stack of a crash.
         """
+        # A block counts once, with the weight of the heaviest step that executes it.
         heaviest: dict[int, float] = {}
         for step, weight in zip(run.steps, run.weights, strict=True):
             heaviest |= {block: weight for block in step if weight > heaviest.get(block, 0)}
@@ -126,6 +127,7 @@ class FunctionRanking:
                     weight * rarity * _prior([*self._code[block].values()], function.name, stems)
                 )
                 score *= ON_STACK if function.name in stack else 1
+                # `fits` counts the patterns for telling words that the function's name matches.
                 name = function.name.rpartition(".")[2].lower()
                 fits = sum(bool(re.search(words, name)) for words in run.words)
                 is_of_raft = fits or any(map(_OF_RAFT.search, self._code[block].values()))

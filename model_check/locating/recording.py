@@ -3,11 +3,9 @@
 The Raft runs behind an *adapter*, the program that feeds its servers one event at a time. It is
 built with *probes*, inserted calls that mark their blocks. A *finding* is a violation with its run.
 
-This serves to locate a bug in the source. The *adapter*, the program that drives the library, is
-built with *probes*, one in each block of code. A step's *spectrum* is the set of the blocks that it
-executes. Each probe sets one byte in a shared file, which is cleared before each step and read
-after it. `run_spectra` repeats the run of a finding, and `passing_spectra` takes random runs for
-comparison.
+A step's *spectrum* is the set of the blocks that it executes. Each probe sets one byte in a shared
+file, which is cleared before each step and read after it. `run_spectra` repeats the run of a
+finding, and `passing_spectra` takes random runs for comparison.
 """
 
 from __future__ import annotations
@@ -90,6 +88,7 @@ class _ProbedServers(AdapterServers):
                 if failure is not None and number < len(run.moments):
                     raise AdapterFailed(f"a server now fails at action {number} ({failure})")
             else:
+                # No server takes a step, as when a message is lost.
                 self.spectra.append(frozenset())
 
 
@@ -124,6 +123,7 @@ class _PassingSearch(GuidedSearch[AdapterMessage]):
         spectrum = self._probed.spectra.pop()
         if run.violated in RULES_BY_ID and risks_no_data(run.violated):
             self.harmless.append(spectrum)
+        # After a crash, or a violation such as two leaders, even correct code goes wrong.
         if run.violated in (TOTALITY, *CASCADING_VIOLATIONS):
             return False
         run.violated = None

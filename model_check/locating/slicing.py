@@ -96,9 +96,12 @@ class Slice(NamedTuple):
 
         for effect in self.effects:
             numbers = self.spans[effect.window].numbers_in(steps)
+            # Only the latest step that also has this other statement counts.
             if effect.along:
                 numbers = [*islice(having(Effect("", effect.along), numbers), 1)]
             for number in having(effect, numbers):
+                # With `alone`, the effect counts only at the server that has last executed that
+                # other statement, such as a leader that was itself the last to vote.
                 causes = having(Effect("", effect.alone), range(number, -1, -1))
                 server = next((steps[it].server for it in causes), None)
                 if not effect.alone or server == steps[number].server:
@@ -117,10 +120,12 @@ def _lines(effect: Effect, step: ExecutedCode) -> Iterator[tuple[int, SourceFunc
         name = re.split(r"\W", function.name)[-1]
         if not (body and _search(effect.name, name) and (found := _search(effect.statement, text))):
             continue
+        # An assignment captures the assigned `value`; a call does not.
         value = found.groupdict().get("value")
         rank = _CALLS if value is None else _ASSIGNS
         # The condition in the setter of an index only keeps that index from falling.
         decides = _search("^ *if", text[: found.start()]) and _search("term|vote", found[0])
+        # If the value is a parameter, the function is a setter, and its callers rank before it.
         is_given = value and _search(rf"[(,]{re.escape(value)}", lines[function.line])
         if is_given and not decides and effect.window != "before restart":
             callers = _lines(effect._replace(statement=rf"\b{name}\("), step)

@@ -118,6 +118,7 @@ class SteppedRecorder:
 
     @cached_property
     def _passing(self) -> PassingSpectra:
+        # If the answer can name every changed function anyway, a brief comparison is enough.
         all_are_named = 0 < len(self.locator.changed) <= MOST_FUNCTIONS
         return passing_spectra(
             self._setup,
@@ -190,6 +191,7 @@ def _effects_of_snapshots(run: AdapterReplay, server: int | None, until: int) ->
             if run.violation.property == "StateMachineOrder":
                 yield INSTALLS
         else:
+            # A snapshot whose term differs from that of its last entry was taken wrongly.
             last_included = moment.before.log.entry_at(new_log.snapshot_index)
             if last_included and last_included.term != new_log.snapshot_term:
                 yield from TAKES

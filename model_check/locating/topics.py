@@ -47,7 +47,9 @@ class Topic(NamedTuple):
     """The likeliest first."""
 
 
+# A value that resets a field, such as nil, None, 0 or -1.
 _NOTHING = r"""(?:[\w.:]*(?<![a-z])(?:no(?!de)\w*|nil|null|invalid\w*)|0|-1|""|'')(?:[,;]|$)"""
+# Variables whose fields are not a server's state: messages, entries and configurations.
 _NO_STATE = (
     r"(?:re(?:s|sp|sponse|sult|ply|q|quest)|args|m|msg|message|ae|ar|vr|to_send|e|entry)[.\[]"
     r"|[\w.]*config"
@@ -59,6 +61,8 @@ def _assigns(field: str, value: str = f"(?!{_NOTHING})") -> str:
     default, a reset does not count."""
     name = f"_*(?:raft_?)?(?:{field})"
     return (
+        # The three lines match the field (``r.votedFor``), then ``++`` or an assignment with its
+        # value, or else a setter (``.setVotedFor(``).
         rf"""(?:^ *(?!{_NO_STATE})\w[\w.,\[\]]*[.'"]{name}(?:['"]\])?(?:\[.*\])?"""
         rf"(?:\+\+|(?:,[\w.,]*=|[-+]?=(?!=)(?:[^(\n]*,)?+){value}(?P<value>[^;\n]*))"
         rf"""|\.(?:_*(?:set|update|store|persist|save)(?:\(\{{?['"])?{name}['"]?|{name}\.store)"""
@@ -138,6 +142,7 @@ _STORAGE = "persist|stor|save|sync|flush|load|recover|replay|wal|open"
 _COMMITTING = "^(?!appl).*commit|match|repl[iy]|resp|result|quorum|major"
 _APPENDING = "append|trunc|conflict"
 _ELECTING = "vote|elect|campaign|candid|quorum"
+# The first topic that matches a rule counts, so the specific ones come first.
 _TOPICS = (
     Topic("RESTART-LOG", f"{_STORAGE}|append", [_unsaved("the log", _GROWS, "prev|leader"), _CUTS]),
     Topic("RESTART-VOTE", _STORAGE, [_unsaved("the vote", _assigns(_VOTE)), _FORGETS, _LOADS]),

@@ -160,6 +160,7 @@ def _round(message: AppendEntries | AppendEntriesReply | InstallSnapshot) -> str
 
 
 def _claim(vote: RequestVote | RequestVoteReply | PreVote | PreVoteReply) -> str:
+    """Describe the committed entry that some Rafts name in their messages about votes."""
     claim = vote.committed
     return "" if claim is None else f", committed {claim.index} of term {claim.term}"
 
@@ -211,6 +212,7 @@ def effect_of(moment: AnyMoment) -> str:
     outputs = moment.outcome.outputs
     old, new = before.log, after.log
     is_compacted = old.base != new.base and (old.last_index == new.last_index or not new.entries)
+    # In order of importance: the first that applies is shown.
     effects = {
         "fails": moment.outcome.failure is not None,
         "answers a read": any(isinstance(each, ReadReady) for each in outputs),

@@ -235,6 +235,7 @@ def _in_flight(moments: tuple[AnyMoment, ...], boxes: tuple[Box, ...]) -> Iterat
     for (place, receiver), messages in in_flight(moments).items():
         if receiver != (box := boxes[place]).server:
             y = box.top + box.height - PADDING
+            # The line stops 10 pixels before the receiver's.
             short = 10 if box.server < receiver else -10
             end = _line(receiver) - short, y
             yield InFlight((_side(box, receiver), y), end, "\n".join(map(describe_way, messages)))

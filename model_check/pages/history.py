@@ -71,6 +71,7 @@ def history_timeline(judged: JudgedHistory) -> HistoryTimeline | None:
     ends = [each.line.responded for each in bars if each.line.responded is not None]
     times = sorted({*ends, *(each.line.invoked for each in bars)})
     column: dict[Time | None, int] = {time: number for number, time in enumerate(times)}
+    # An operation without a response lasts to an extra column at the end.
     column[None] = len(times)
     lanes: list[ClientLane] = []
     for bar in sorted(bars, key=lambda each: each.line.invoked):

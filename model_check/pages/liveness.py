@@ -74,6 +74,7 @@ def write_tables(
                     assumed = cell.result.assumptions
                     title = f"{assumed.servers} servers with the dead links {assumed.dead}"
                     write_cell(pages, directory / _cell_page(cell, row, column), cell, title)
+        # These cells vary the environment instead of the topology. Their pages get the row 0.
         for column, cell in enumerate(table.variations, start=1):
             if cell.result.failures:
                 title = wording.describe_environment(cell.result.assumptions)

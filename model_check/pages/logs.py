@@ -49,6 +49,7 @@ def log_table(views: Sequence[StateView]) -> LogTable:
     }
     for index in _by_importance(views):
         more = shown | {index}
+        # A column that stands for omitted indices is half as wide as a cell.
         if index > 0 and sum(widths.get(at, 1) if at else 0.5 for at in _columns(more)) <= COLUMNS:
             shown = more
     columns = tuple(_columns(shown))

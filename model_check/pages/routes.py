@@ -34,6 +34,7 @@ def lanes(ways: Sequence[tuple[Point, Point]]) -> list[float]:
             if other == gutter and top[1] <= end[1] and start[1] <= bottom[1]
         }
         numbers.append(next(number for number in count() if number not in taken))
+    # The highest lane in each gutter, by which the lanes are centred.
     highest = dict(sorted(zip(gutters, numbers, strict=True)))
     found = []
     for gutter, number in zip(gutters, numbers, strict=True):

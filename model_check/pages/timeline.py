@@ -149,6 +149,7 @@ def timeline(
     row = 84 if servers <= 3 else 62 if servers <= 5 else 52
     folded = _folded(moments, {number - first for number, each in alarms.items() if each})
     dots: list[Dot] = []
+    # For each server, the x from which its row has room for the next dot.
     free = dict.fromkeys(range(1, servers + 1), 0.0)
     for place, moment in enumerate(moments):
         number = first + place
@@ -214,6 +215,7 @@ def _folded(moments: Sequence[AnyMoment], alarming: Collection[int]) -> set[int]
         if isinstance(each.action, Deliver) and place not in alarming
         if each.before and each.outcome and not has_local_effect(each.before, each.outcome)
     }
+    # Going backwards, a step is unfolded if a message that it sent arrives in an unfolded one.
     for start, end, _ in reversed(list(arrivals(moments))):
         if start is not None and end not in folded:
             folded.discard(start)

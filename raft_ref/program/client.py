@@ -57,9 +57,11 @@ def main(path: str) -> None:
         gc.freeze()  # so that no copy of this process walks these objects
         with open(_SUPERVISOR, "rb", closefd=False) as lines:
             setup = json.loads(lines.readline())  # each life begins here, as a copy
+            # It is the usual number of members if a description is wanted, and else 0.
             if setup["Describe"]:
                 _report(Description=description(program, setup["Describe"]))
             else:
+                # Otherwise every copy of the process would draw the same numbers.
                 if random := sys.modules.get("random"):
                     random.seed()
                 _serve(_started(program, setup), lines)
@@ -149,6 +151,7 @@ def _started(program: type[Program], setup: dict[str, Any]) -> Program:
 def _serve(adapter: Program, lines: Iterable[bytes]) -> None:
     """Hand each request to an idle thread, or to a new one."""
     requests = SimpleQueue[bytes]()
+    # One item for each idle thread. A list is a counter that needs no lock.
     idle = list[None]()
 
     def work() -> None:
@@ -226,6 +229,7 @@ def _answer(adapter: Program, request: dict[str, Any]) -> dict[str, object]:
         if kind == "cas":
             is_set = plain(result)
             require(type(is_set) is bool, f"{method} returns {result!r}: return True or False")
+            # Each value that the checker writes begins with such an id, which is all that it needs.
             return value[: len("v0000")] if is_set else ""
         if kind == "read-all":
             texts = (values.text(method, it) for it in result)

@@ -67,6 +67,8 @@ def description(program: type[Program], usual_size: int) -> dict[str, object]:
     Raises:
         AdapterMistake: if a setting is wrong.
     """
+    # An attribute that is nearly one of `Program`'s, with a similarity of 0.87, is taken for a
+    # typo.
     known = {*vars(Program), *Program.__annotations__}
     for name in (it for it in dir(program) if it not in known and it[0] != "_"):
         for close in get_close_matches(name.lower(), known, 1, 0.87):

@@ -25,6 +25,8 @@ type task[E any] struct {
 // applyIsBlocked reports whether the next task must wait for a Sync. Other tasks may run ahead of
 // it, since their entries are committed even if this server crashes.
 func (h *Host[M, E]) applyIsBlocked() bool {
+	// Only a sole voter can apply an entry that no disk has: it is inside a Sync, and has handed
+	// out a commit that lies beyond the synced log.
 	if h.blocking == 0 || !h.hasRevealedCommit || !h.isSoleVoter() {
 		return false
 	}
@@ -97,6 +99,7 @@ func (h *Host[M, E]) applyEntry(entry E) bool {
 	next := Snapshot{Index: described.Index, Term: described.Term, Members: members}
 	h.saveMachine(next)
 	if node, isApplier := h.node.(Applier[E]); isApplier && h.features.DurableMachine {
+		// What the node saves in Applied joins the machine's write, so a crash keeps both or none.
 		h.isApplying, h.isWriteOpen = true, true
 		node.Applied(entry)
 		h.isApplying = false
@@ -105,6 +108,7 @@ func (h *Host[M, E]) applyEntry(entry E) bool {
 		node.Applied(entry)
 	}
 	if reported.Members != nil {
+		// A server that starts only when it joins must then be told if it is a learner.
 		h.learners |= h.addedLearners(members)
 		if h.features.MayLoseReads && members.IsSoleVoter(h.ID) { // no reply will confirm them
 			h.reads.DropUnconfirmed()
@@ -140,6 +144,8 @@ func (h *Host[M, E]) awaitsApply() bool {
 func (h *Host[M, E]) compact(index uint64) {
 	node, hasSnapshots := h.node.(Compactor)
 	snapshot, base := h.machine, h.saved.Base()
+	// The saved log must have the snapshot's last entry, and begin where the library's log does.
+	// Neither the log's base nor the snapshot may move back, and one of them must advance.
 	isSaved := h.saved.Holds(Position{Index: snapshot.Index, Term: snapshot.Term}) && h.log().base == base
 	isNew := index > base.Index || snapshot.Index > h.saved.Snapshot.Index
 	if hasSnapshots && isSaved && isNew && base.Index <= index && max(index, h.saved.Snapshot.Index) <= snapshot.Index {

@@ -65,6 +65,7 @@ func (h *Host[M, E]) retryRead() {
 	}
 }
 
+// beginRound begins a round for a new read. A non-leader only notes that it has had a read.
 func (h *Host[M, E]) beginRound() {
 	if h.leads() {
 		h.rounds.begun++

@@ -33,6 +33,8 @@ func newCodec(values []any) *codec {
 
 // isProtobufCache reports whether a field only serves the generated code of a message.
 func isProtobufCache(within reflect.Type, field reflect.StructField) bool {
+	// Each generated struct has sizeCache, or XXX_sizecache in old versions. In protobuf's opaque
+	// API, the private fields named xxx_hidden_ hold the content.
 	_, isGenerated := within.FieldByName("sizeCache")
 	return isGenerated && !field.IsExported() && !strings.HasPrefix(field.Name, "xxx_hidden_") || field.Name == "XXX_sizecache"
 }

@@ -36,12 +36,14 @@ func (h *Host[M, E]) MarkDamaged(index uint64) {
 // damage makes a durable record unreadable, unless the server belongs to the healthy majority.
 func (h *Host[M, E]) damage(damage Damage) {
 	disk := h.durable
+	// Only ids below half the number of voters are damaged, such as 1 and 2 of five.
 	if 2*h.ID >= uint64(len(h.cluster.Voters)) {
 		return
 	}
 	damage.Last.Index = disk.LastIndex()
 	damage.Last.Term, _ = disk.TermAt(disk.LastIndex())
 	if earlier := disk.Damage; earlier != nil {
+		// The readable log ends at the first damage, which so hides any later one.
 		if earlier.Index <= damage.Index {
 			return
 		}

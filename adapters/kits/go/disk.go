@@ -101,6 +101,7 @@ func (d Disk[E]) WithEntries(entries []E) Disk[E] {
 		return d
 	}
 	kept := d.entries[:d.countBelow(first)]
+	// If another copy of the Disk uses the places after kept, clipping makes append copy the array.
 	if d.used == nil || *d.used != len(kept) {
 		kept, d.used = slices.Clip(kept), new(int)
 	}
@@ -148,8 +149,9 @@ type LogView[E any] struct {
 	base        Position
 	baseMembers *protocol.Members
 	last        uint64
-	runs        protocol.Log
-	describe    func(E, Members) Entry
+	// runs has the entries after base. Similar consecutive entries are one run with a Count.
+	runs     protocol.Log
+	describe func(E, Members) Entry
 }
 
 // Base returns the last discarded entry, or zeros.

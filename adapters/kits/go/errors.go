@@ -136,6 +136,7 @@ func (h *Host[M, E]) emptyDisk() Disk[E] {
 
 func (h *Host[M, E]) mayFail(f *fault) bool { return f.isSet() && h.isRunning && h.errors < maxErrors }
 
+// nextEffect returns how much of the next call is done, which is all of it if the call succeeds.
 func (f fault) nextEffect() effect {
 	switch {
 	case f.isLong:
@@ -172,8 +173,11 @@ func (h *Host[M, E]) admitsSave() bool {
 // dropUnsynced undoes what a failed sync of the oldest writes has not done. A write for which
 // other work waits has its own sync, and stays.
 func (h *Host[M, E]) dropUnsynced(count int, effect effect) {
+	// The failed sync covers the oldest count writes. Those from first on will be dropped.
 	first := h.blocking
 	for i, w := range h.writes {
+		// A write to the log that changes no entry is a compaction. It stays, as no retry repeats
+		// it.
 		if w.isAwaited() || w.stores&LogStore != 0 && w.from == noEntry {
 			first = max(first, i+1)
 		}
@@ -218,6 +222,8 @@ func (s *setup[M, E]) errorEvents() (events []customEvent[M, E]) {
 		if s.diskFaults&kind.DiskFaults == 0 {
 			continue
 		}
+		// The event's argument n is effects*successes + effect, where successes calls work before
+		// one fails. The countdown is capped to fit its byte.
 		of, effects := kind.of, kind.effects
 		add(protocol.CustomEvent{Name: "raft." + kind.call + "_error", Argument: "number", Max: max(3*effects-1, 3), Arms: true,
 			Weight: 2, Description: "a later " + kind.call + " fails"},

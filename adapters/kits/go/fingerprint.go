@@ -125,6 +125,7 @@ func (f *Fingerprinter) appendList(out []byte, list reflect.Value) []byte {
 	if item.Kind() == reflect.Func {
 		return out
 	}
+	// A short queue of messages is grouped by receiver, since its order may come from a map.
 	if item == f.messageType && list.Kind() == reflect.Slice && length > 1 && length <= 4*maxUnflushed {
 		return f.appendMessages(out, list)
 	}
@@ -220,6 +221,8 @@ func (f *Fingerprinter) fieldsOf(typ reflect.Type) []int {
 		return indexes
 	}
 	ignored := f.ignored
+	// In the kit's own types, an adapter's bare field names could match by accident. So only names
+	// with a type count there, along with the kit's own list.
 	if typ.PkgPath() == reflect.TypeFor[Fingerprinter]().PkgPath() {
 		ignored = append(slices.DeleteFunc(slices.Clone(ignored), func(name string) bool { return !strings.Contains(name, ".") }), notCompared...)
 	}

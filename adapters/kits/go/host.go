@@ -76,6 +76,8 @@ func (h *Host[M, E]) JoinedAs() Suffrage { return h.joinedAs }
 func (h *Host[M, E]) SaveState(term, vote, commit uint64) {
 	next := h.saved
 	next.Term, next.Vote, next.Commit = term, vote, commit
+	// raft-ref sees the term and the vote, but not the stored commit index. After a failed sync has
+	// dropped the state, the store is stale, and even the same values must be written again.
 	isVisible := term != h.saved.Term || vote != h.saved.Vote || h.stale&StateStore != 0
 	switch {
 	case !isVisible && commit == h.saved.Commit || !h.admitsSave():
@@ -109,6 +111,8 @@ func (h *Host[M, E]) saveEntries(entries []E, with func(Disk[E], []E) Disk[E]) {
 	if damage := h.saved.Damage; damage != nil && damage.IsTorn && from == damage.Index {
 		from++ // an append begins behind the torn record
 	}
+	// A TryWrite that fails halfway saves only the first half. With the setting split_writes, that
+	// half gets a write of its own, so that a crash can keep it alone.
 	isCut := h.attempt != nil && h.attempt.effect == partialEffect
 	if half := entries[:len(entries)/2]; len(half) > 0 && (h.splitsWrites || isCut) && !h.saved.Holds(h.lastOf(half)) {
 		h.saveLog(with(h.saved, half), 0, from)
@@ -116,12 +120,15 @@ func (h *Host[M, E]) saveEntries(entries []E, with func(Disk[E], []E) Disk[E]) {
 	if !isCut {
 		h.saveLog(with(h.saved, entries), 0, from)
 		w := h.lastWrite()
+		// The slice is checked again when the write completes, to see if the library has changed
+		// it.
 		w.lent = append(w.lent, lentEntries[E]{entries, h.lastOf(entries)})
 	}
 }
 
 // Truncate deletes the entries after index.
 func (h *Host[M, E]) Truncate(index uint64) {
+	// A hole (an entry that a failed sync has dropped) and a damaged record count as entries.
 	hasMore := index < h.saved.LastIndex() || index < h.hole || h.saved.Damage != nil && index < h.saved.Damage.Index
 	if hasMore && h.admitsSave() {
 		h.saveLog(h.saved.Truncated(index), 0, index+1)
@@ -149,6 +156,7 @@ func (h *Host[M, E]) SaveCompaction(snapshot Snapshot, index uint64) {
 	if !h.admitsSave() {
 		return
 	}
+	// The messages of this event are translated at its end, and may name discarded entries.
 	if h.beforeCompaction == nil {
 		before := h.saved.view
 		h.beforeCompaction = &before
@@ -167,6 +175,7 @@ func (h *Host[M, E]) SaveCompaction(snapshot Snapshot, index uint64) {
 		h.saved, h.durable = next, next // a crash before this write equals a crash before the event
 	case !cutsLog:
 		h.save(next, stores)
+	// Discarding the entry that a failed sync has dropped repairs the log.
 	case h.hole > 0 && index >= h.hole:
 		h.saveLog(next, stores, h.hole)
 	default:

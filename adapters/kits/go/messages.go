@@ -41,6 +41,8 @@ func (h *Host[M, E]) sendAfter(writes int, messages []M) {
 			h.callAfter(writes, callback[M]{message: &own})
 			continue
 		}
+		// A leader's request makes its term and commit index known to others. If it waits for no
+		// more than the last Sync, it may do so before they are durable, which reveal notes.
 		if writes == h.blocking && description.Kind.isOfLeader() {
 			h.reveal(description.Term, description.Commit)
 		} else if description.Kind.isOfLeader() {
@@ -122,6 +124,7 @@ func reportAll[E any](messages []*outgoing[E]) []protocol.Message {
 func (h *Host[M, E]) translate(message *outgoing[E]) {
 	m := &message.description
 	kind, fields := h.kindAndFields(m)
+	// The term 0 means that the message has none. Those about reads then get the sender's term.
 	if m.Term == 0 && (m.Kind == ReadIndex || m.Kind == ReadIndexReply) {
 		fields["term"] = h.rounds.term
 	} else if m.Kind != TermlessHeartbeat && (m.Term != 0 || m.Kind != Forwarded && m.Kind != Other) {
@@ -130,6 +133,7 @@ func (h *Host[M, E]) translate(message *outgoing[E]) {
 	if m.Name != "" && m.Name != kind {
 		fields["name"] = m.Name
 	}
+	// The kinds up to PreVoteReply are the requests and replies about votes.
 	if m.Kind <= PreVoteReply && m.Commit > 0 && m.CommitTerm > 0 {
 		fields["committed"] = Position{Index: m.Commit, Term: m.CommitTerm}
 	}
@@ -137,12 +141,14 @@ func (h *Host[M, E]) translate(message *outgoing[E]) {
 	if round > 0 {
 		fields["round"] = round
 	}
+	// The payload has the round, a bit for each server that joined as a learner, and the message.
 	h.buffer = binary.AppendUvarint(binary.AppendUvarint(h.buffer[:0], round), h.knownLearners())
 	h.buffer = append(h.buffer, message.body...)
 	payload := base64.StdEncoding.EncodeToString(h.buffer)
 	message.reported = protocol.Message{From: h.ID, To: m.To, Kind: kind, Fields: fields, Payload: payload}
 }
 
+// roundOf returns the round that a message carries, or 0.
 func (h *Host[M, E]) roundOf(m *Message[E]) uint64 {
 	switch {
 	case m.Term != h.rounds.term:
@@ -190,6 +196,7 @@ func (h *Host[M, E]) kindAndFields(m *Message[E]) (string, protocol.Fields) {
 	case TimeoutNow:
 		return "raft.TimeoutNow", protocol.Fields{}
 	case ReadIndex:
+		// A read's id encodes the server at which the read began.
 		if origin := m.Read % readIDStep; origin != h.ID {
 			return "raft.RelayedReadIndex", protocol.Fields{"id": m.Read, "origin": origin}
 		}

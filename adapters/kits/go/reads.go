@@ -18,6 +18,7 @@ type Reads struct{ pending []pendingRead }
 // pendingRead has raft-ref's number for a read, which is reused, and the library's unique id.
 type pendingRead struct{ number, id, index uint64 }
 
+// noIndex marks an unconfirmed read. As the largest number, it is never applied.
 const noIndex = ^uint64(0)
 
 // Begin adds a read. Its id must be above all earlier ids.

@@ -149,6 +149,7 @@ func (l Library[N, M, E]) adapter(common setup[M, E], cluster *protocol.Cluster)
 	if err := common.adopt(features); err != nil {
 		return protocol.Adapter{}, err
 	}
+	// These settings are shared, so the first server's value is that of all.
 	common.hasSlowDisk = mustShowDisk || slowDisk.At(settings[0])
 	common.splitsWrites = splitWrites.At(settings[0]) && common.hasSlowDisk
 	common.hasSlowApply = slowApply.At(settings[0]) && !common.features.AppliesAtOnce
@@ -213,6 +214,8 @@ func (s *setup[M, E]) adopt(servers []Features) error {
 // declarations returns the features, events and fields that the servers provide.
 func (s *setup[M, E]) declarations() protocol.Adapter {
 	a := protocol.Adapter{HarmlessKinds: []string{forwardedKind, termlessKind}}
+	// Features select the rules that raft-ref checks. Reports name the optional events and fields
+	// of the adapter protocol that the servers support. Both are lists of words.
 	declare := func(isOn bool, features, reports string) {
 		if isOn {
 			a.Features = append(a.Features, strings.Fields(features)...)

@@ -105,12 +105,14 @@ func (s server[M, E]) Handle(event protocol.Event) (out protocol.Outputs) {
 	switch custom := h.customEventOf(event); {
 	case s.repeatFailure != nil:
 		s.repeatFailure()
+	// A server that has not joined yet ignores all events until its first message.
 	case h.node == nil && h.stopped == nil && event.Type != "deliver":
 	case event.Type == "restart":
 		h.restart()
 	case custom != nil && custom.Like == "restart":
 		custom.run(h, event)
 		h.restart()
+	// The event changes only the disk's health, and so needs no running node.
 	case custom != nil && custom.isOutside:
 		custom.run(h, event)
 	case h.stopped != nil:
@@ -143,6 +145,7 @@ func (h *Host[M, E]) dispatch(event protocol.Event) {
 		h.takeApplyTurn()
 		return
 	}
+	// Any other event reaches the node only after its Sync has returned.
 	for h.blocking > 0 {
 		h.completeWrite()
 	}
@@ -195,6 +198,7 @@ func (h *Host[M, E]) timeout(timer Timer) {
 	if timer == ElectionTimer && h.hasError && h.leads() && h.shownStatus().Role == Candidate {
 		timer = HeartbeatTimer // raft-ref sees a candidate, and would never fire the leader's timer
 	}
+	// Only a leader has these two timers, and it has no others.
 	if h.leads() != (timer == HeartbeatTimer || timer == LeaderTimer) {
 		return
 	}
@@ -223,6 +227,8 @@ var neverRests = fmt.Sprint("the server never comes to rest: it still has work a
 
 // settle does all work that need not wait for the events "persist" and "apply_turn".
 func (h *Host[M, E]) settle() {
+	// Each turn does the most urgent work. A slow disk or apply thread is left to its own events,
+	// unless too many messages have gathered, or a sole voter leads or commits in memory only.
 	flusher, canFlush := h.node.(Flusher)
 	for idle := 0; idle < maxIdleCalls; idle++ {
 		applied := h.machine.Index

@@ -44,6 +44,7 @@ const wideLimits = "wide_limits"
 // under returns the declaration for a cluster with these options.
 func (s *declaredSetting) under(cluster *protocol.Cluster) protocol.Setting {
 	declaration := s.Setting
+	// Draw has the values for runs that draw their settings, and Fixed those for all others.
 	if s.wide != nil && cluster.Options[wideLimits] == "true" {
 		declaration.Fixed = s.wide
 		declaration.Draw = []string{s.wide[0], s.Default}
@@ -110,6 +111,8 @@ func (s Setting[T]) At(server interface{ settings() Settings }) T {
 	return value
 }
 
+// faultSetting returns a setting that is true in as large a share of the runs as true has among
+// others and the default, false.
 func faultSetting(option, about string, others ...bool) Setting[bool] {
 	s := newSetting(option, false, others...)
 	s.declared.About = about

@@ -33,6 +33,7 @@ func newServer[M, E any](setup *setup[M, E], settings Settings, origin Position)
 	}
 	s.Host = newHost(!setup.features.Bootstraps)
 	defer func() {
+		// Without a node, any panic came from Start itself, and is not recovered.
 		if s.node == nil {
 			return
 		}
@@ -42,6 +43,7 @@ func newServer[M, E any](setup *setup[M, E], settings Settings, origin Position)
 			panic(cause)
 		default:
 			s.stopNode()
+			// A host without a node shows the first state. The function repeats the failed work.
 			s = server[M, E]{newHost(true), func() { newHost(!setup.features.Bootstraps).begin(origin) }}
 			s.durable.Term = origin.Term
 			s.crash()
@@ -53,6 +55,8 @@ func newServer[M, E any](setup *setup[M, E], settings Settings, origin Position)
 
 // begin starts the server for the first time. Its first event has the outputs of that.
 func (h *Host[M, E]) begin(origin Position) {
+	// A cluster that begins at a later term or at a snapshot is set up on the disk, from which the
+	// node then starts as after a crash. Without a snapshot, it first bootstraps as a new server.
 	waitsToJoin := h.features.StartsOnJoin && !slices.Contains(h.cluster.Voters, h.ID)
 	if !waitsToJoin && origin.Index == 0 {
 		h.start(true)
@@ -88,6 +92,7 @@ func (h *Host[M, E]) restart() {
 	h.untilStop(func() {
 		h.start(false)
 		h.noteMemory()
+		// Tell raft-ref where the state machine resumes, if that may differ from the log's base.
 		if held := h.machine.Index; h.features.DurableMachine || h.diskFaults != 0 && held != base {
 			h.resumedAt = &held
 		}
@@ -157,6 +162,8 @@ func (h *Host[M, E]) addedLearners(members Members) (bits uint64) {
 	return bits
 }
 
+// knownLearners returns a bit for each server that has joined as a learner, as far as this server
+// knows. Messages carry it, so that a server can learn its own role when it joins.
 func (h *Host[M, E]) knownLearners() uint64 {
 	if h.features.StartsOnJoin && !h.features.MembersOnApply {
 		return h.learners | h.addedLearners(h.lastMembers())

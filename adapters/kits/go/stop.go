@@ -60,6 +60,7 @@ func (h *Host[M, E]) untilStop(work func()) {
 			return
 		}
 		cause := recover()
+		// A mistake of the adapter and a livelock are no stops, even after an error.
 		if _, isMisuse := cause.(protocol.AdapterError); isMisuse || cause == any(neverRests) {
 			panic(cause)
 		}
@@ -84,6 +85,8 @@ func (h *Host[M, E]) halt() {
 	for h.blocking > 0 {
 		h.completeWrite()
 	}
+	// Until its restart, the server shows its disk if Start has failed, else its memory. If that
+	// cannot be read any more, it shows the memory from before this event.
 	last := h.shown
 	if h.node == nil {
 		last = memory[E]{Status{Term: h.durable.Term, Vote: h.durable.Vote, Commit: max(h.commitAtCrash, h.durable.Base().Index)}, h.durable.view, h.machine.Members}
@@ -91,6 +94,7 @@ func (h *Host[M, E]) halt() {
 		last = now
 	}
 	kept := h.volatile
+	// A start that stops at damage, and not at a passing error, would stop again. None is then due.
 	refuses := h.isRestarting && h.faults.damagedFrom > 0 && h.errors == 0
 	h.stopNode()
 	for _, w := range kept.writes {

@@ -78,6 +78,8 @@ func (h *Host[M, E]) moveForward(stores []Store) (count int) {
 	if len(stores) == 0 || h.diskFaults&ReorderedWrites == 0 {
 		return len(h.writes)
 	}
+	// The sync needs the writes of an earlier sync and those to its stores. It also needs all that
+	// a needed write must follow, and all before a needed write for which other work waits.
 	isNeeded := make([]bool, len(h.writes))
 	for i := len(h.writes) - 1; i >= 0; i-- {
 		isNeeded[i] = i < h.blocking || slices.ContainsFunc(stores, func(s Store) bool { return s&h.writes[i].stores != 0 })
@@ -95,6 +97,9 @@ func (h *Host[M, E]) moveForward(stores []Store) (count int) {
 	}
 	old := h.writes
 	moved := append(needed, others...)
+	// The fields ordered and after count the oldest writes, and must cover the same writes after
+	// the move. prefixWith returns how many of the new order include the first oldPrefix of the
+	// old.
 	prefixWith := func(oldPrefix int) (length int) {
 		for _, w := range old[:oldPrefix] {
 			length = max(length, slices.Index(moved, w)+1)

@@ -72,6 +72,8 @@ func (h *Host[M, E]) watchTimer(event protocol.Event, work func()) {
 	if h.swapElapsed == nil || h.node == nil || setsCounter {
 		tickKeptTimer = false
 		work()
+		// An empty ElectionTimer tells raft-ref that the timer was left alone. Here that is known
+		// only if Tick has seen it.
 		if h.swapElapsed != nil && !(tickKeptTimer && h.elapsed() > 0) {
 			h.out.ElectionTimer = "unknown"
 		}
@@ -80,6 +82,7 @@ func (h *Host[M, E]) watchTimer(event protocol.Event, work func()) {
 	before := h.elapsed()
 	h.swapElapsed(h.node, max(before, 1)) // a counter at 0 would hide a reset
 	work()
+	// An untouched counter gets its old value back. One that the library has changed keeps the new.
 	if after := h.swapElapsed(h.node, before); after != max(before, 1) {
 		h.swapElapsed(h.node, after)
 		h.out.ElectionTimer = "unknown"

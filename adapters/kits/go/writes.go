@@ -66,6 +66,7 @@ func (h *Host[M, E]) save(next Disk[E], stores Store) {
 	if len(h.writes) == 0 && (h.splitsWrites && !h.isAtomic || !h.mayBeQuiet()) {
 		h.durable = h.stored() // a quiet save ends first, so that a crash can come between the two
 	}
+	// The save joins the last write if that is still open, or if the queue is full.
 	isFull := len(h.writes) >= maxWrites && len(h.writes) > h.blocking
 	if len(h.writes) == 0 || !h.isWriteOpen && !isFull {
 		h.writes = append(h.writes, &write[M, E]{disk: h.diskAfter(len(h.writes)), from: noEntry})
@@ -82,6 +83,9 @@ func (h *Host[M, E]) save(next Disk[E], stores Store) {
 // saveLog queues a write that replaces the log from an index on. Behind a record that the disk has
 // dropped or cannot read, it never becomes durable.
 func (h *Host[M, E]) saveLog(next Disk[E], stores Store, from uint64) {
+	// A write that covers a damaged record replaces it. Otherwise the record becomes the hole: the
+	// index from which the disk lacks what was saved. Only a write that covers the hole reaches the
+	// log.
 	if next.Damage != nil && from <= next.Damage.Index {
 		next.Damage = nil
 	} else if next.Damage != nil {
@@ -289,6 +293,7 @@ func (h *Host[M, E]) flushedLog() LogView[E] {
 	if snapshot != nil && snapshot.Index != log.base.Index {
 		log = log.WithSnapshot(*snapshot)
 	}
+	// The library's unstable entries may all be saved already, and then add nothing.
 	if len(entries) > 0 && log.base == h.saved.Base() {
 		if last := h.lastOf(entries); last.Index == log.last && h.saved.Holds(last) {
 			return log

@@ -77,6 +77,8 @@ impl<N: Node> Host<N> {
         let early = is_durable.then(|| self.world().take_entry(entry));
         if let Some((applied, node)) = applied {
             let mut world = self.world();
+            // What the node saves in `applied` joins a durable machine's write, so that a crash
+            // keeps both or none.
             let was_applying = mem::replace(&mut world.is_applying, is_durable);
             world.is_write_open |= is_durable;
             drop(world);
@@ -140,6 +142,8 @@ impl<N: Node> World<N> {
     /// their entries are committed even if this server crashes.
     pub fn apply_is_blocked(&self) -> bool {
         let id = self.setup.id;
+        // Only a sole voter can apply an entry that no disk has: it is inside a sync, and has
+        // handed out a commit that lies beyond the synced log.
         // Without a task, the next item is in the library's queue, and may have followed the sync.
         self.blocking > 0
             && self.has_revealed_commit
@@ -158,6 +162,7 @@ impl<N: Node> World<N> {
         let machine = &self.machine;
         let base = self.saved.base().index;
         let stored = self.saved.snapshot.index;
+        // Neither the log's base nor the stored snapshot may move back, and one must advance.
         let is_new = index > base || machine.index > stored;
         let fits = base <= index && index.max(stored) <= machine.index;
         (is_new && fits && self.saved.holds(machine.last()))

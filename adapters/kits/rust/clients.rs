@@ -96,6 +96,8 @@ impl<N: Node> Server<N> {
         let log = self.log();
         let old = log.last_members();
         let is_joint = !wanted.outgoing.is_empty();
+        // No difference means leaving a joint configuration, one means a single change, and
+        // outgoing voters mean entering a joint configuration.
         match (&old.changes_to(wanted)[..], self.library().joint) {
             _ if !self.leads() => {}
             ([], Some((_, leave))) if !is_joint => self.act(leave),

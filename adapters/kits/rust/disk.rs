@@ -161,6 +161,7 @@ impl<E: Clone> Disk<E> {
             &Save::Commit(index) => self.commit = self.commit.max(index),
             Save::Entries(entries) => {
                 let added = self.view.write(entries, describe);
+                // The view has the new length already, so this keeps the entries before `added`.
                 self.entries.truncate(self.count_up_to(u64::MAX) - added.len());
                 self.entries.extend_from_slice(added);
             }

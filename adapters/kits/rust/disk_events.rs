@@ -63,6 +63,7 @@ pub fn declared<N: Node>(library: &Library<N>) -> Vec<(CustomEvent, DiskEvent)> 
             health(CustomEvent { arms: true, ..long }, FailsLong(access));
         }
     };
+    // Up to 8 gives each of three effects after zero to two successes; see `change_health`.
     let once = up_to(8, new("raft.write_error", "a later write fails"));
     errors(WriteErrors, Access::Write, once, new("raft.writes_fail", "every write fails"));
     let once = up_to(8, new("raft.sync_error", "a later sync fails"));

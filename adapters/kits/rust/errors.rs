@@ -122,6 +122,7 @@ impl<N: Node> Host<N> {
         let is_attempt = self.world().begin_attempt();
         saves();
         let mut world = self.world();
+        // A call that has saved nothing cannot fail.
         match is_attempt.then(|| world.recovery.attempt.take()).flatten() {
             Some(Attempt { saves: 1.., .. }) => world.strike(Access::Write),
             _ => Ok(()),
@@ -222,6 +223,8 @@ impl<N: Node> World<N> {
         let all = self.close_write();
         let reorders = self.setup.library.has(DiskFault::ReorderedWrites);
         let count = stores.filter(|_| reorders).map_or(all, |stores| self.move_forward(stores));
+        // A sync can fail only if it has something to write: more writes than the last sync covers,
+        // or data that an earlier failure has dropped.
         if self.may_fail(Access::Sync) && (count > self.blocking || self.is_stale()) {
             if let Some(effect) = self.lasting.health.of(Access::Sync).next_failure() {
                 self.drop_unsynced(count, effect);

@@ -92,6 +92,8 @@ impl<N: Node> World<N> {
         if *to == self.setup.id {
             return self.call_after(writes, Callback::Message(outgoing.bytes));
         }
+        // A leader's request makes its term and commit index known to others. If it waits for no
+        // more than the last sync, it may do so before they are durable, which `reveal` notes.
         match kind.leader_commit() {
             Some(commit) if writes == self.blocking => self.reveal(*term, commit),
             Some(commit) => {
@@ -156,6 +158,7 @@ impl<N: Node> World<N> {
         if let Some(name) = message.name.clone() {
             body = Body::Named { name, body: body.into() };
         }
+        // The term 0 means that the message has none. Those about reads then get the sender's term.
         let is_read = matches!(message.kind, Kind::ReadIndex { .. } | Kind::ReadIndexReply { .. });
         let term = if is_read && message.term == 0 { self.rounds.term } else { message.term };
         protocol::Message { from: self.setup.id, to: message.to, term, body, payload }

@@ -137,6 +137,8 @@ impl<N: Node> World<N> {
         let last = self.saved.last_index();
         assert!(index <= last, "the log is compacted up to entry {index}, but ends at {last}");
         self.before_compaction.get_or_insert_with(|| self.saved.view.clone());
+        // The write can complete at once if no fault could show the difference: the disk is idle,
+        // and the snapshot covers all that is discarded.
         let is_idle = self.writes.is_empty() && !self.is_atomic && self.may_be_quiet();
         let is_covered = index <= snapshot.index || self.setup.library.disk_faults.is_empty();
 

@@ -70,6 +70,7 @@ impl<N: Node> protocol::Server for Server<N> {
         }
         let mut world = self.world();
         let applied = world.machine.index;
+        // Where the state machine resumed after a restart is reported only until it moves on.
         world.recovery.resumed_at = world.recovery.resumed_at.filter(|&index| index == applied);
         world.recovery.reason = None;
         let (is_stopped, is_shut_down) = (world.is_stopped(), world.is_shut_down);
@@ -461,6 +462,8 @@ impl<N: Node> Server<N> {
     fn end_wait(&mut self) -> bool {
         let world = self.world();
         let has_writes = !world.writes.is_empty();
+        // Three waits end here: a batch has too many messages, a sole voter leads or commits in
+        // memory only, or the library holds work back for the apply thread.
         let is_full = world.unflushed.len() > MAX_UNFLUSHED;
         let is_unseen = !world.setup.has_slow_disk && world.awaits_apply(); // no disk shows it
         drop(world);
@@ -488,6 +491,7 @@ impl<N: Node> Server<N> {
         world.has_synced = false;
         world.is_first_event = false;
         world.recovery.errors = 0;
+        // Once the disk has caught up, it no longer matters what others learned before its writes.
         let may_be_ahead = !world.writes.is_empty() || world.recovery.has_error;
         world.has_revealed_term &= may_be_ahead;
         world.has_revealed_commit &= may_be_ahead;

@@ -86,6 +86,7 @@ pub struct Setting<'s, 'i, T> {
     name: &'static str,
     about: Option<&'static str>,
     default: T,
+    /// The values for runs that draw their settings. `fixed` has those for all other runs.
     draw: Vec<String>,
     fixed: Vec<String>,
     wide: Option<String>,

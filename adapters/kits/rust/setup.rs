@@ -73,6 +73,7 @@ pub fn configure<N: Node>(init: &mut Init) -> Result<(About, Cluster<N>), String
 
 /// Returns the name of a feature that only one of two servers has.
 fn difference(one: Features, other: Features) -> Option<String> {
+    // The pretty `Debug` form has a line "name: value" for each field.
     let (one, other) = (one != other).then(|| (format!("{one:#?}"), format!("{other:#?}")))?;
     let (line, _) = one.lines().zip(other.lines()).find(|(one, other)| one != other)?;
     Some(line.split_once(':')?.0.trim().into())
@@ -88,6 +89,7 @@ impl<N: Node> Setup<N> {
         features.concurrent_compaction &= library.compact.is_some();
         features.stops_when_removed &= library.has_membership();
 
+        // A fault is drawn from its list and one more `false`, so `seldom` means one run in four.
         let seldom = &[false, false, true];
         let mut shared =
             |name, about, draw: &[bool]| settings.fault(name, about, draw).shared().get();

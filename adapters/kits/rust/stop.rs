@@ -99,6 +99,7 @@ impl<N: Node> World<N> {
             has_error: true,
             stopped: Some(memory.unwrap_or_else(|| self.recovery.shown.clone())),
             reason: self.recovery.reason.take(),
+            // A start that stops at damage, and not at a passing error, would stop again.
             has_refused_start: self.is_first_event && is_damaged && self.recovery.errors == 0,
             resumed_at: self.recovery.resumed_at,
             ..Recovery::default()
@@ -117,6 +118,7 @@ impl<N: Node> World<N> {
     /// Returns the entries of `Library::log`, behind the part of the disk's log that precedes them.
     pub fn log_in_memory(&self, base: Position, entries: &[N::Entry]) -> LogView {
         let saved = &self.saved;
+        // After a failed `save_snapshot`, memory may begin at another base than the disk.
         let mut log = match self.recovery.bases.iter().find(|it| it.base().index == base.index) {
             Some(known) if base != saved.base() => known.clone(),
             None if !saved.holds(base) => {

@@ -68,6 +68,8 @@ impl<N: Node> World<N> {
     /// their number.
     pub fn move_forward(&mut self, stores: Stores) -> usize {
         let count = self.writes.len();
+        // The sync needs the writes of an earlier sync and those to its stores. It also needs all
+        // that a needed write must follow, and all before a needed write that other work awaits.
         let mut is_needed = vec![false; count];
         for i in (0..count).rev() {
             let is_before = |later| self.must_follow(later, i) || self.writes[later].is_awaited();
@@ -78,6 +80,8 @@ impl<N: Node> World<N> {
         let mut moved = Vec::from_iter(self.writes.drain(..).enumerate());
         moved.sort_by_key(|&(i, _)| !is_needed[i]);
         let old_places = Vec::from_iter(moved.iter().map(|&(i, _)| i));
+        // `ordered` and `follows` count the oldest writes, and must cover the same writes after the
+        // move. This returns how many of the new order include the `oldest` of the old.
         let prefix_with =
             |oldest| old_places.iter().rposition(|&i| i < oldest).map_or(0, |last| last + 1);
         self.ordered = prefix_with(self.ordered);
@@ -98,6 +102,7 @@ impl<N: Node> World<N> {
             Effect::Partial => kept + count.saturating_sub(kept) / 2,
             Effect::Full => return,
         };
+        // Once a store has lost a write, its later writes are lost too, even beyond the sync.
         let mut dropped = 0;
         for (i, write) in self.writes.iter_mut().enumerate().skip(first) {
             if i < count {

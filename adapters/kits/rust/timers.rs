@@ -79,6 +79,7 @@ impl<N: Node> Server<N> {
     /// words: "reset", "unknown", or "" if it has left the timer alone.
     pub fn timer_effect(&mut self, before: Option<u64>) -> &'static str {
         let Some(before) = before else { return "unknown" };
+        // An untouched counter gets its old value back. One that has changed keeps the new value.
         let after = self.swap_elapsed(before).filter(|&after| after != before.max(1));
         let Some(after) = after else { return "" };
         self.swap_elapsed(after);

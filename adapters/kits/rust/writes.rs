@@ -84,6 +84,7 @@ impl<N: Node> World<N> {
 
     /// Adds saves to the queue, as one write. `saved` has them already.
     pub fn queue(&mut self, saves: impl IntoIterator<Item = Save<N::Entry>>, from: Option<u64>) {
+        // The saves join the last write if that is still open, or if the queue is full.
         let is_full = self.writes.len() >= MAX_WRITES && self.writes.len() > self.blocking;
         if self.writes.is_empty() || !self.is_write_open && !is_full {
             self.begin_write(false);
@@ -98,6 +99,8 @@ impl<N: Node> World<N> {
                 _ if save.store() == Store::Log => write.after.log = self.saved.view.clone(),
                 _ => {}
             }
+            // Saving a store again repairs what a failed sync has dropped from it. A commit index
+            // alone does not bring back the term and the vote.
             if !matches!(save, Save::Commit(_)) {
                 self.recovery.stale &= !set_of([save.store()]);
             }

@@ -123,6 +123,7 @@ type response struct {
 // returns the reply both encoded and as a value.
 func (node *life) handle(asked request) (response, reflect.Value) {
 	handler, isKnown := node.raft.Type().MethodByName(asked.Method[strings.LastIndex(asked.Method, ".")+1:])
+	// A handler's three parameters are the Raft itself, the arguments and the reply.
 	if !isKnown || handler.Type.NumIn() != 3 || handler.Type.In(2).Kind() != reflect.Ptr {
 		panic(fmt.Sprintf("%s is called, but is no exported method with args and *reply", asked.Method))
 	}
@@ -194,6 +195,7 @@ func decode(data []byte, into interface{}) {
 func callers() string {
 	var counters [10]uintptr
 	var places []string
+	// The three skipped frames are runtime.Callers, this function and send.
 	frames := runtime.CallersFrames(counters[:runtime.Callers(3, counters[:])])
 	for isLeft := true; isLeft && len(places) < 2; {
 		var frame runtime.Frame

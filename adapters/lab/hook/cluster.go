@@ -98,12 +98,15 @@ func (c *cluster) start(server int) {
 // restart crashes a server now, and starts it after a while. The caller holds mu.
 func (c *cluster) restart(server int, downtime time.Duration) {
 	node := c.lives[server]
+	// Restarts may be off, as for a solution that persists nothing yet. The run that loses the
+	// persister on purpose makes them anyway.
 	if !c.isUp(server) || !hasRestarts && !c.isForgetful {
 		return
 	}
 	node.recordCrash()
 	close(node.gone)
 	if node.raft.Kind() == reflect.Ptr {
+		// Its goroutines then block at their next Lock; see Pause.
 		crashed[node.raft.Pointer()] = true
 	}
 	isForgetful := c.isForgetful

@@ -28,6 +28,8 @@ type itemTable struct {
 func (table *itemTable) ranges(list reflect.Value) string {
 	if table.numbers == nil {
 		table.numbers = map[interface{}]int64{}
+		// Each table reserves as many numbers as the recording can have lines, so that none
+		// overlap.
 		table.base = lastItem
 		lastItem += maxLines
 	}

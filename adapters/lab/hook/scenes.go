@@ -99,6 +99,7 @@ func (c *cluster) awaitSilence(to int) {
 func (c *cluster) control() {
 	c.measureUnit()
 	goOn := func() {
+		// AGREES is 0 for a solution that can only elect so far. It gets five election timeouts.
 		if number("AGREES") == 0 || !c.agree() {
 			time.Sleep(5 * c.unit)
 		}

@@ -115,6 +115,7 @@ func (c *cluster) execute(node *life, value reflect.Value, line int) {
 		giveUp("ApplyMsg lacks the lab's fields Command and CommandIndex")
 	}
 	index := asInt(indexField)
+	// Old labs have no CommandValid. There, all but a snapshot is a command.
 	isCommand := !valid.IsValid() && !isTrue(isOldSnapshot) || isTrue(valid)
 	var snapshot []byte
 	locked(func() {

@@ -107,6 +107,7 @@ func (c *cluster) faultyRun() {
 	}
 	locked(c.heal)
 	locked(applyPauses)
+	// raft-ref sets AGREES to 0 for a solution that can elect a leader, but not yet replicate.
 	if number("AGREES") != 0 && !c.agree() {
 		return
 	}
@@ -170,6 +171,7 @@ func (c *cluster) agree() bool {
 	for turn := 0; !isAgreed && time.Since(start) < agreementTimeout && !isClosed(); turn++ {
 		locked(func() {
 			isAgreed = c.haveApplied(first)
+			// A command may be lost with its leader, so a new one is offered every tenth tick.
 			if !isAgreed && turn%10 == 0 {
 				c.propose(1)
 			}

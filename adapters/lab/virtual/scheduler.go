@@ -49,6 +49,8 @@ func Loop(place string) {
 // noteBusy tells raft-ref of a busy loop. Only one goroutine runs, and it may hold mu.
 func noteBusy(frame scheduler.Frame) {
 	place := latestLoop
+	// A loop that has not turned lately is not the busy one. The scheduler's frame is named
+	// instead.
 	if place == "" || scheduler.Now()-latestTurn > 2*busyRest {
 		place = fmt.Sprintf("%s:%d", path.Base(frame.File), frame.Line)
 	}

@@ -106,6 +106,7 @@ final class Simulation {
       Mix mix = request.mixes[runs % request.mixes.length];
       SimulationRun run = start(mix);
       run.scripts.followScripts(run.moves.size() + mix.length);
+      // A run with a workload ends with a fault-free phase, in which the cluster must serve it.
       if (mix.workload != null && !run.hasEnded) new SimulationHealing(run).heal();
       if (run.best.surprise() >= request.minSurprise) returned.add(run.encoded());
     }
@@ -125,6 +126,7 @@ final class Simulation {
     }
     rarest.kind.count++; // or else it would stay the rarest
     var run = new SimulationRun(rarest.run, mix);
+    // Mostly, the run goes on as if its rare step had just interrupted it: at that step's server.
     run.scripts.isInterrupted = chance(0.7);
     for (SimulationMove move : run.moves) execute(move);
     return run;

@@ -35,6 +35,7 @@ final class SimulationCommits extends SimulationHashes {
     long start = step.now.snapshot.index(), end = step.now.commit;
     if (end <= start || end > step.now.last.index()) return;
     for (long i = end; i > Math.max(start, step.before.commit); i--) compareCommit(step, i);
+    // The length of the run picks the older entry, so that no random number is drawn.
     compareCommit(step, end - run.moves.size() % (end - start));
   }
 
@@ -65,6 +66,7 @@ final class SimulationCommits extends SimulationHashes {
     boolean isOwn = answer.command().equals(committed.command());
     boolean hasIndex = answer.index() != null && answer.index() == index;
     boolean hasTerm = answer.term() == null || answer.term() == committed.term();
+    // An accepted command is committed at the position that its client was told, and no other is.
     boolean isWrong = switch (answer.outcome()) {
       case "accepted" -> isOwn != (hasIndex && hasTerm);
       case "committed" -> hasIndex && !(isOwn && hasTerm);

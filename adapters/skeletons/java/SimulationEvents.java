@@ -86,6 +86,8 @@ final class SimulationEvents {
       boolean isJoint = drawsJoint();
       var chosen = SimulationSet.of(run.scripts.chosen);
       var moved = (isJoint || isCareless) && sim.chance(0.6) ? sim.some(0.75) : chosen;
+      // A moved voter leaves or becomes a learner, a moved learner is promoted or dropped, and a
+      // moved non-member joins as a voter or a learner.
       var toLearners =
           moved.and(sim.some(0.5)).and(voters.or(sim.some(0.5))).without(old.learners());
       var dropped = moved.and(old.learners()).and(sim.some(0.25));

@@ -109,6 +109,7 @@ final class SimulationHealing extends SimulationHashes {
   private boolean campaign(int idle) {
     int[] winners = sim.where(scripts::canWin).and(up).ids();
     if (winners.length == 0) return false;
+    // Old leaders get time to step down, and the possible winners take turns of three rounds.
     settle(scripts.leaders().and(up), idle % 3 == 0 ? "heartbeat_timeout" : "quorum_check");
     settle(up.without(scripts.leaders()), "contact_lost");
     settle(winners[idle / 3 % winners.length], "election_timeout");

@@ -98,6 +98,7 @@ final class SimulationHistory extends SimulationHashes {
 
   private void classifyElection(SimulationRun.Step step) {
     SimulationView now = step.now;
+    // A server in a later term may have voted for this leader before it moved on.
     SimulationSet voters =
         run.where(view -> view.term > now.term || view.term == now.term && view.vote == step.node);
     kinds.observe(step, "election", 0, bits(now.inForce.isQuorum(voters),
@@ -109,6 +110,7 @@ final class SimulationHistory extends SimulationHashes {
   private void classifyPair(SimulationRun.Step step, int leader, int id) {
     SimulationView ahead = run.views[leader], behind = run.views[id];
     long terms = order(behind.term, ahead.term);
+    // The contexts 0 to 2 of "state" are a single server's circumstances; 3 and 4 are of a pair.
     kinds.observe(step, "state", 3, hash(terms, bits(
         run.sim.hasFeature("pre_vote") || run.sim.hasFeature("sticky"),
         ahead.inForce.votes(id), behind.inForce.votes(id), behind.inForce.votes(leader),
@@ -158,6 +160,7 @@ final class SimulationHistory extends SimulationHashes {
     for (Protocol.AnsweredRead answer : step.out.readReady) {
       for (Read read : reads) {
         if (read.node != step.node || read.number != answer.read()) continue;
+        // By the vector clock, these servers have influenced this one since the read began.
         SimulationSet heard = run.sim.where(id -> past[step.node][id] >= read.length);
         kinds.observe(step, "read", bits(run.sim.declares("lease_expired")), bits(now.leads,
             now.hasCommittedInTerm(), now.inForce.isQuorum(heard) || read.members.isQuorum(heard),
@@ -171,6 +174,7 @@ final class SimulationHistory extends SimulationHashes {
 
   /** Suspects a step that sends a client to another server than its term's leader. */
   private void classifyRedirect(SimulationRun.Step step, int named) {
+    // This becomes the last term, up to this server's, in which the named server was elected.
     long led = 0;
     for (long term : elections.keySet()) {
       if (elections.get(term) == named && term <= step.now.term) led = Math.max(led, term);

@@ -51,9 +51,11 @@ final class SimulationKinds extends SimulationHashes {
   void observe(SimulationRun.Step step, String reason, long context, long outcome) {
     SimulationCounts.Kind kind = counts.count(reason, context, outcome);
     if (kind.isReported()) {
+      // The surprise is the context's steps per outcome. It falls steeply when the kind recurs.
       double weight = run.sim.request.weights().getOrDefault(reason, 0.0);
       offer(reason, weight * kind.context.steps / kind.context.outcomes / Math.pow(kind.count, 5));
     }
+    // The rarest kind decides whether the run is kept. The two narrowest families do not count.
     boolean isRarest = step.rarest == null || kind.count < step.rarest.count;
     if (isRarest && !reason.equals("effect") && !reason.equals("answer")) step.rarest = kind;
   }
@@ -93,6 +95,7 @@ final class SimulationKinds extends SimulationHashes {
       observe(step, "answer", hash(trigger, ofTerm, answer), text(step.out.electionTimer));
       SimulationMessage cause = step.move.message;
       boolean isSame = now.term == before.term && now.role.equals(before.role);
+      // A message of an old term, or a refused request for a vote, must not reset the timer.
       if (step.out.electionTimer.equals("reset") && isSame && cause != null
           && (cause.term < now.term || cause.asksForVote && now.vote != cause.from)) {
         suspect("timer", hash(trigger, bits(before.writes > 0, before.backlog > 0)), step);
@@ -169,6 +172,7 @@ final class SimulationKinds extends SimulationHashes {
     observe(step, "durability", m.kind,
         bits(m.term > durable.term, m.term == now.term && !isStored));
     if (m.term < now.term) return; // it has waited for the disk
+    // Whether the sender's log has the entries that the message names and carries.
     boolean isOwn = m.entry.term() == 0 || now.holds(m.entry);
     for (int i = 0; i < m.entries.size(); i++) {
       Protocol.Entry sent = m.entries.get(i), own = now.entryAt(index + i + 1);

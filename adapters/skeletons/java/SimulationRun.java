@@ -38,6 +38,8 @@ final class SimulationRun {
   final SimulationView[] views; // by server, from 1
   final List<SimulationMove> moves = new ArrayList<>();
 
+  // Pending messages arrive in the normal course of the run. Delayed ones are set aside until a
+  // script releases them. Delivered ones are kept if the network may repeat them.
   final List<SimulationMessage> pending = new ArrayList<>();
   final List<SimulationMessage> delayed = new ArrayList<>();
   final List<SimulationMessage> delivered = new ArrayList<>();
@@ -130,6 +132,7 @@ final class SimulationRun {
   }
 
   private boolean allowsChange(SimulationMembers old, SimulationMembers next) {
+    // A sole voter commits without any message. With a disk, the adapter must support that.
     int fewestVoters = !sim.declares("disk") || sim.declares("sole_voter_waits") ? 1 : 2;
     boolean isReused =
         sim.hasFeature("unique_ids") && next.staying().without(old.staying()).meets(removed);
@@ -249,6 +252,7 @@ final class SimulationRun {
     if (m != null && m.term == step.now.term && !m.isAcknowledgement) {
       leases.add(new Lease(step.node, m.term, m.round));
     }
+    // A lease lasts while the leader of its term has not let that round expire.
     leases.removeIf(lease ->
         where(v -> v.leads && v.term == lease.term && v.expired < lease.round).isEmpty());
   }

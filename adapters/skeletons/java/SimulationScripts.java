@@ -65,6 +65,7 @@ final class SimulationScripts {
   }
 
   private void follow(Simulation.Action action) {
+    // An action at the leader mostly gets one first, unless it is to follow a rare step at once.
     if (action.at().equals("leader") && !isInterrupted && leader() == 0 && sim.chance(0.8)) {
       elect(sim.everyone);
       exchange(1, false);
@@ -353,6 +354,7 @@ final class SimulationScripts {
   /** Causes a standard event, or sometimes a custom event that is like it. */
   void request(int node, String name) {
     arm(node);
+    // That is four times as likely as an armed fault, and never happens in the fault-free phase.
     boolean isReplaced = !isHealing && sim.chance(4 * mix.custom());
     if (!isReplaced || !causeCustom(node, kind -> name.equals(kind.like))) {
       run.cause(node, events.event(node, name));

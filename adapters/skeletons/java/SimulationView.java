@@ -13,11 +13,15 @@ final class SimulationView extends SimulationLog {
 
   final SimulationLog durable;
   final String role;
+  // A leader numbers its rounds of heartbeats for reads. Leases up to the round expired are over.
   final long commit, round, expired;
+  // The target of a transfer, or 0; and the numbers of outstanding writes, of items for the apply
+  // thread, and of unfinished calls.
   final int transferee, writes, backlog, openCalls;
   final List<Protocol.Message> waiting; // for the last write
   final List<Long> reads;
   final SimulationMembers latest, committed, inForce;
+  // The adapter's own events that must come eventually, and those that may come now.
   final List<Protocol.ListedEvent> due, offered;
   final boolean leads, hasContact, isShutDown;
   /** Hashes of the server's membership, of its pending work, and of its log. */

@@ -59,6 +59,7 @@ pub struct Request {
     snapshot: Position,
     network: Network,
     max_in_flight: usize,
+    /// Short lists of actions, such as an election or a partition, from which the runs draw.
     scripts: Vec<Vec<Action>>,
     mixes: Vec<Mix>,
 }
@@ -77,6 +78,9 @@ pub struct Mix {
     scripts: Vec<f64>,
     events: Vec<f64>,
     length: usize,
+    // The next six are probabilities: that an exchange of messages goes on, that a random message
+    // is next, that it is held back, that pending work comes first, that a rare step interrupts,
+    // and that a fault is armed.
     delivery: f64,
     reordering: f64,
     delay: f64,
@@ -84,6 +88,7 @@ pub struct Mix {
     curiosity: f64,
     custom: f64,
     extends: bool,
+    /// The request that the cluster must serve in a fault-free phase at the end, if there is one.
     workload: Option<Workload>,
 }
 
@@ -248,6 +253,7 @@ impl<'a> Simulator<'a> {
         let rarest = drawn.min_by_key(|each| counts.kinds[&each.kind]).expect("a tournament");
         counts.add(rarest.kind); // or else it would stay the rarest
         let mut run = Run { mix, best: Returned::default(), best_length: 0, ..rarest.run.clone() };
+        // Mostly, the run goes on as if its rare step had just interrupted it: at that server.
         run.choices.is_interrupted = self.chance(0.7);
         for each in &run.moves {
             self.execute(each);

@@ -20,6 +20,8 @@ impl Run<'_> {
         if (is_joint || is_careless) && sim.chance(0.6) {
             moved = sim.everyone & (sim.random.half() | sim.random.half());
         }
+        // A moved voter leaves or becomes a learner, a moved learner is promoted or dropped, and a
+        // moved non-member joins as a voter or a learner.
         let to_learners =
             (moved & sim.random.half() & (old.voters | sim.random.half())) - old.learners;
         let dropped = moved & old.learners & sim.random.half() & sim.random.half();

@@ -40,6 +40,8 @@ impl Answer {
         Some(Self { entry: Entry { index, term, command }, outcome })
     }
 
+    /// Returns whether a committed entry disproves the answer. An accepted command is committed at
+    /// the position that its client was told, and no other is.
     fn contradicts(self, committed: Entry) -> bool {
         let is_own = self.entry.command == committed.command;
         let has_index = self.entry.index == committed.index;
@@ -71,6 +73,7 @@ impl Run<'_> {
         for previous in start.max(step.before.commit)..end {
             self.compare_commit(step, previous + 1);
         }
+        // The length of the run picks the older entry, so that no random number is drawn.
         self.compare_commit(step, end - self.moves.len() as u64 % (end - start));
     }
 

@@ -27,6 +27,9 @@ pub struct Healing {
 }
 
 impl Run<'_> {
+    /// Ends the faults, perhaps with a minority left down, and lets the cluster recover and serve
+    /// the workload. A *symptom* is a hash of how it falls short. A new symptom makes the run
+    /// before this phase a candidate for the reply.
     pub fn heal(&mut self, workload: Workload) {
         let (length, everyone, down) = (self.moves.len(), self.sim.everyone, self.draw_down());
         self.choices.is_healing = true;
@@ -83,6 +86,8 @@ impl Run<'_> {
     fn recover(&mut self, up: Set) -> Option<u64> {
         self.exchange(1.0, false);
         let (mut progress, mut idle) = (0, 0);
+        // Each turn is one round of timers, and `idle` counts those in a row without progress. More
+        // than 8 are a stall. After 30, a cluster that still makes progress is not suspected.
         for _ in 0..30 {
             let symptom = self.symptom(up).filter(|_| !self.has_ended)?;
             if self.sim.declares("request_timeout") {
@@ -96,6 +101,8 @@ impl Run<'_> {
                 if winners.is_empty() {
                     return None;
                 }
+                // Old leaders get time to step down, and the possible winners take turns of three
+                // rounds.
                 let timer = ["heartbeat_timeout", "quorum_check", "quorum_check"][idle % 3];
                 self.settle(self.leaders() & up, timer);
                 self.settle(up - self.leaders(), "contact_lost");

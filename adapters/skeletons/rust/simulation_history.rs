@@ -87,6 +87,7 @@ impl Run<'_> {
     pub fn classify_in_cluster(&mut self, step: &Step) {
         let &Step { node, before, now, .. } = step;
         if now.leads && (!before.leads || before.term != now.term) {
+            // A server in a later term may have voted for this leader before it moved on.
             let voters =
                 self.whose(|it| it.term > now.term || it.term == now.term && it.vote == Some(node));
             let outcome = bits([
@@ -144,6 +145,8 @@ impl Run<'_> {
             behind.last.index < ahead.snapshot.index,
             behind.latest != behind.in_force,
         ]);
+        // The contexts 0 to 2 of "state" are a single server's circumstances; 3 and 4 are of a
+        // pair.
         self.observe(step, "state", 3, hash([terms, is_sticky.into(), of_members]));
         self.observe(step, "state", 4, hash([terms, of_log]));
     }
@@ -199,6 +202,7 @@ impl Run<'_> {
         for answer in &step.out.read_ready {
             for read in reads.iter().filter(|it| it.node == node && it.number == answer.read) {
                 let past = &self.history.servers[node].past;
+                // By the vector clock, these servers have influenced this one since the read began.
                 let heard = self.sim.everyone.filter(|id| past[id] >= read.length);
                 let outcome = bits([
                     now.leads,

@@ -89,10 +89,12 @@ pub fn panic_symptom(failure: &str) -> u64 {
     hash([text(failure), line.unwrap_or(0)])
 }
 
+/// Packs flags into a number. An outcome is mostly such a list of facts about a step.
 pub fn bits<const N: usize>(flags: [bool; N]) -> u64 {
     flags.iter().fold(0, |bits, &flag| (bits << 1) | u64::from(flag))
 }
 
+/// Says only which number is greater, so that steps with other numbers look alike.
 pub fn order(a: u64, b: u64) -> u64 {
     bits([a < b, a > b])
 }
@@ -230,9 +232,12 @@ impl Run<'_> {
             counted.outcomes += 1.0;
         }
         if is_reported(count) {
+            // The surprise is the context's steps per outcome. It falls steeply when the kind
+            // recurs.
             let surprise = counted.steps / counted.outcomes / (count as f64).powi(5);
             self.offer(reason, self.sim.request.weights.get(reason).unwrap_or(&0.0) * surprise);
         }
+        // The rarest kind decides whether the run is kept. The two narrowest families do not count.
         if count < step.rarest.get().1 && !matches!(reason, "effect" | "answer") {
             step.rarest.set((kind, count));
         }
@@ -283,6 +288,7 @@ impl Run<'_> {
             let context = hash([trigger, of_term, answer.unwrap_or(0)]);
             self.observe(step, "answer", context, text(step.out.election_timer));
             let is_same = (now.term, now.role) == (before.term, before.role);
+            // A message of an old term, or a refused request for a vote, must not reset the timer.
             let is_refused = matches!(message, Some(it)
                 if it.term < now.term || it.asks_for_vote && now.vote != Some(it.from));
             if step.out.election_timer == "reset" && is_same && is_refused {

@@ -136,6 +136,8 @@ pub struct Run<'a> {
     pub views: ByServer<Rc<View>>,
     pub moves: Vec<Rc<Move>>,
 
+    // Pending messages arrive in the normal course of the run. Delayed ones are set aside until a
+    // script releases them. Delivered ones are kept if the network may repeat them.
     pub pending: Vec<Rc<Message>>,
     pub delayed: Vec<Rc<Message>>,
     pub delivered: Vec<Rc<Message>>,
@@ -216,6 +218,8 @@ impl<'a> Run<'a> {
             }
             Event::Change { ref members } => {
                 let members = Members::of(members);
+                // A sole voter commits without any message. With a disk, the adapter must support
+                // that.
                 let may_be_alone = !sim.reports.disk || sim.declares("sole_voter_waits");
                 let added = members.staying() - view.latest.staying();
                 let is_reused = sim.has_feature("unique_ids") && added.meets(self.removed);
@@ -359,6 +363,7 @@ impl<'a> Run<'a> {
         if let Some(message) = input.message().filter(|message| message.term == now.term) {
             self.leases.push(Lease { node, term: message.term, round: message.round });
         }
+        // A lease lasts while the leader of its term has not let that round expire.
         self.leases.retain(|lease| {
             let mut leaders = self.views.0.iter().filter(|view| view.leads);
             leaders.any(|view| view.term == lease.term && view.reads.expired < lease.round)

@@ -77,6 +77,7 @@ impl Run<'_> {
             };
             let drawn = sim.random.weighted(mix.scripts.len(), |i| mix.scripts[i]);
             for action in drawn.iter().flat_map(|&i| &sim.request.scripts[i]) {
+                // An action at the leader mostly gets one first, unless it follows a rare step.
                 let needs_leader = action.at == Target::Leader && !self.choices.is_interrupted;
                 if needs_leader && self.leader().is_none() && sim.chance(0.8) {
                     self.elect(sim.everyone);
@@ -164,6 +165,7 @@ impl Run<'_> {
             }
             "isolate" => self.split(Set::of(node)),
             "partition" => {
+                // Each direction of each link is cut with a chance of one in four.
                 let unreachable = |id| (sim.random.half() & sim.random.half()) - Set::of(id);
                 self.cut = ByServer::new(sim.everyone, unreachable);
             }

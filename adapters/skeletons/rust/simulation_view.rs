@@ -187,6 +187,7 @@ pub struct View {
     pub role: Role,
     pub commit: u64,
     pub transferee: Option<Id>,
+    // The numbers of outstanding writes, of items for the apply thread, and of unfinished calls.
     pub writes: usize,
     pub backlog: usize,
     pub open_calls: usize,
@@ -194,9 +195,11 @@ pub struct View {
     pub waiting: usize,
     pub last_waiting: Option<u64>,
     pub reads: Reads,
+    // The last configuration in the log, the last committed one, and the one that counts quorums.
     pub latest: Members,
     pub committed: Members,
     pub in_force: Members,
+    // The adapter's own events that must come eventually, and those that may come now.
     pub due: Vec<ListedEvent>,
     pub offered: Vec<ListedEvent>,
     pub leads: bool,

@@ -35,6 +35,7 @@ class Scenario:
 
     def address(self) -> RunAddress:
         """The position of the first caption, with a branch for each ending."""
+        # An ending is a caption whose moves no other caption continues.
         run, *branches = (
             moves
             for moves in self.captions
