@@ -63,6 +63,8 @@ MultiDiGraph with 85 nodes and 572 edges
 
 *Your Raft under hypothesis.* `step_machine` and `adapter_machine` give a stateful test of a step
 function or an adapter.
+
+``model_check/README.md`` lists the subpackages, and says where to change what.
 """
 
 from __future__ import annotations

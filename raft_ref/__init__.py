@@ -8,6 +8,22 @@
 
 Start reading at `raft_ref.figure_2`. References such as §5.2 and Figure 2 are to D. Ongaro and
 J. Ousterhout, "In Search of an Understandable Consensus Algorithm (Extended Version)", 2014.
+
+The source is divided as follows:
+
+- Figure 2: `figure_2` handles its events by `election` (terms and votes), `replication`
+  (AppendEntries) and `commit` (committing and applying).
+- Beyond it: `node` has the full `step`, with `extensions/`. `members` says whose votes count, and
+  `reconfiguration` has a leader's steps while that changes. `disk` makes writes asynchronous.
+- Values: `types` has a server's state, built from `basic_types` and `extension_types`. `messages`
+  has the RPCs, `events` the inputs and outputs, and `config` the settings. `wellformed` validates
+  messages.
+- Declarations as data: `features`, `event_kinds`, and the fields of values in `schema`.
+- JSON: `codec` for any value, and `tracing` for the lines of a trace.
+- `cluster/` runs the core as live servers.
+- For a user's Raft: `adapter` is the base class of adapters, with `examples/`. `aio/` runs a Python
+  Raft unchanged, `program/` adapts a Linux program, and `testing/` checks from a test.
+- `entry/` has the launchers and the pytest plugin, and `support/` small tools.
 """
 
 from importlib import import_module

@@ -1,5 +1,16 @@
 """The specification of Raft: rules for a server, properties of a cluster, and a proof that the
-rules imply the properties."""
+rules imply the properties.
+
+- `properties/` has the conditions on a cluster, in the forms of `property_forms`.
+- `rules/` has the conditions on one step, as `rule_forms` defines them, and `extensions/` those
+  beyond Figure 2. `milestones` has the events that a check must reach.
+- `observation/` records a step, and `monitor/` checks it. ``profiles/`` has the safe deviations.
+- `describe` puts values into words, `rule_text` has the phrases for broken rules, and `renaming`
+  renames the servers in a value.
+- `proof/` proves that the rules suffice, and `most_general/` lets a search explore that. ``tla/``
+  has a model in TLA+.
+- `formats/` documents the file formats.
+"""
 
 import os as _os
 import sys as _sys

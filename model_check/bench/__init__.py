@@ -4,9 +4,9 @@
 - `profile`: where the compiled engine spends its time;
 - `on_ray`: one search on threads and on Ray's actors;
 - `installations` and `orphans`: run and time this installation, or another one;
-- `searches`: how soon ``raft-ref conform`` finds bugs, with and without an adapter's own runs;
+- `searches/`: how soon ``raft-ref conform`` finds bugs, with and without an adapter's own runs;
 - `libraries`: how long a whole check of a library takes;
-- `real_bugs`: how many of the libraries' historical bugs it finds;
+- `real_bugs/`: how many of the libraries' historical bugs it finds;
 - `traces`: how fast ``raft-ref trace`` checks the traces that `recordings` generates;
 - `wires`: how fast ``raft-ref wire`` is, and in how much memory;
 - `histories`: how fast ``raft-ref linearizable`` is;

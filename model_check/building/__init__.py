@@ -3,19 +3,19 @@
 An *adapter* is a small program that links a Raft, and lets the checker feed its servers one event
 at a time. *Probes* are statements added to a build, which record the blocks of code that run.
 
-`target` has the one type that the rest of the checker sees. The `loaders` make it from a shipped
+`target` has the one type that the rest of the checker sees. The `loaders/` make it from a shipped
 library, from a user's project file or from a command line, and nothing else asks which it was.
 
 A target builds four things, each within the `session` of a command: its adapter; its `base`, the
 target as it was before a change; the releases that have its `known_bugs`; and a `probed` build. By
-its `probes`, `model_check.locating` names the functions behind a finding. `measuring` records the
-`coverage` of the `protocol_code`, and the changed lines that no run has reached.
+its `probes/`, `model_check.locating` names the functions behind a finding. `measuring` records the
+`coverage/` of the `protocol_code`, and the changed lines that no run has reached.
 
 The other modules do the loaders' work. For a library, `catalogue` reads the manifests of
 `model_check.adapters.libraries`, and `build` compiles an adapter with the `toolchain` of its
 language (`go`, `cargo` or `maven`), against a `release` or a user's `checkout`. The `cache` keeps
 the result, and `transfer` copies it to the nodes of a Ray cluster. `go_overlay` makes a Go program
-with threads repeatable, and `go_runtime` applies it to a harness. `projects` builds a user's own
+with threads repeatable, and `go_runtime` applies it to a harness. `projects/` builds a user's own
 Raft, by the commands of its project file.
 
 These modules are their tools:

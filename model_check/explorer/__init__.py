@@ -21,7 +21,7 @@ happen next is a button of it. So the pages work without scripts, too.
 `outlook`     who could win an election, and which entries can no longer be lost
 `comparison`  the reference core on the actions of another subject
 `search`      the nearest moment at which something happens
-`scenarios`   runs to begin with, with captions and exercises; `stories` helps to write them
+`scenarios/`  runs to begin with, with captions and exercises; `stories` helps to write them
 `empty_runs`  why a mutant or a rule of the menus opens without a run
 `exports`     a run as a test, a diagram or a command
 `page`        an address as a page

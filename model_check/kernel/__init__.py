@@ -60,11 +60,11 @@ The modules, in the order in which to read them:
 - `forgetting`: which messages a reduction drops, and how that is verified;
 - `counterexample`: replays runs, and `shortening`: leaves out the actions that they do not need;
 - `state_graph`: that engine's graph, for queries;
-- `engine`: the compiled engine, and `checkpoints`: the files from which it resumes;
+- `engine/`: the compiled engine, and `checkpoints`: the files from which it resumes;
 - `restarting`: begins anew if a search cannot resume;
-- `distributed`: the compiled engine on the machines of a Ray cluster;
-- `symbolic`: the engine that keeps what is in flight in decision diagrams, for FIFO links;
+- `distributed/`: the compiled engine on the machines of a Ray cluster;
+- `symbolic/`: the engine that keeps what is in flight in decision diagrams, for FIFO links;
 - `means`: the engines behind one interface, and `option`: how its fields become options;
-- `graphs`: fair cycles and backward search, for liveness;
+- `graphs/`: fair cycles and backward search, for liveness;
 - `relaxation`: the local steps that nodes could take if messages and states never vanished.
 """

@@ -3,7 +3,7 @@
 Such a node is a process that exchanges JSON messages on standard input and output. This package
 takes Maelstrom's place: it starts the nodes, acts as their network and their clients, and injects
 faults. It then checks the recorded Raft messages, a wire, against Raft's rules, and the clients'
-history for linearizability. The entry point is `runs.check_nodes`.
+history for linearizability. The entry point is `check_nodes` in `runs`.
 
 - `protocol` defines the messages and the log of a run. `processes` runs the nodes.
 - `clients` generates the key-value workload. `services` has the stores that Maelstrom offers.

@@ -23,8 +23,9 @@ The modules, in the order of a check, which `checking` runs:
    and `large` list the single runs; `explorations`, `membership` and `features` the explorations.
    `shares` shortens a plan. `aged` is the search for integer overflows.
 2. Running it. `execution` spreads the searches over workers. Each goes to the `subject`: a `core`,
-   or an implementation behind an `adapter`. `guided` turns a search's runs into `results`. `claims`
-   keeps two workers from shortening the same violation. `watchdog` ends an endless loop in a core.
+   or an implementation behind an `adapter/`. `guided` turns a search's runs into `results`.
+   `claims` keeps two workers from shortening the same violation. `watchdog` ends an endless loop in
+   a core.
 3. Findings. `grouping` sorts them by presumed bug, and `consequences` looks for the worst
    consequence of each bug. `variants` and `worse` look for further bugs. `tasks` and `speculation`
    give such work to workers. `baseline` turns findings into baseline entries, and `known`
@@ -32,7 +33,8 @@ The modules, in the order of a check, which `checking` runs:
 4. The `verdict` is positive only if the whole plan was done, and every feature that the subject
    declares had an effect. `detection` says how many mutants the same searches would have found.
    `measure` takes those figures. `reference` finds the kinds of steps that the subject never took.
-5. Output: `answer`, `report` (JSON), `progress` and `plan_table`. No other module imports them.
+5. Output: `answer/` (the result in words), `report` (JSON), `progress` (while it runs) and
+   `plan_table` (the list of searches). No other module imports them.
 
 To add a search, put it into `explorations` or `runs`, and into `plan`. ``raft-ref mutants
 detection`` measures it; for a changed search, first delete its lines in the ``.ndjson`` files here.

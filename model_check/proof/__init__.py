@@ -6,8 +6,8 @@
 - `execution` holds a run, and `replay` replays it, to show that the hypotheses do not contradict
   each other. `extended_run` and `extended_replay` do that for `spec.proof.extended`, with a run of
   the core.
-- `core` proves that the source of the core obeys the rules. `progress` proves that it elects a
-  leader and commits. Both read that source with the `interpreter`.
+- `core/` proves that the source of the core obeys the rules. `progress/` proves that it elects a
+  leader and commits. Both read that source with the `interpreter/`.
 - `solvers` is the only module that imports solvers.
 - `answer` and `report` give the results in words, and as JSON.
 """

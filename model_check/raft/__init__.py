@@ -6,10 +6,10 @@
 - `system`, `disk`, `monitored`, `most_general`: the kinds of servers, as systems to explore;
 - `setup`: what a check is about; `check`: one check from start to end; `vacuity`: what it could not
   have found, and the bounds that could;
-- `mutants`: the catalogue of planted bugs; `own_core`: a user's code in place of the core's;
-- `mutant_run`: the check of one mutant; `runs`: the stored run to each bug;
+- `mutants/`: the catalogue of planted bugs; `own_core`: a user's code in place of the core's;
+- `mutant_run`: the check of one mutant; `runs/`: the stored run to each bug;
 - `named_core`, `identity` and `json_actions`: the code and the actions of a saved run or search;
 - `fallbacks`: the safe deviations from the rules that a check allows by itself;
 - `situations`: classes of steps, for coverage; `cover`: runs that together take every step;
-- `strategies`: Hypothesis strategies for the core's types.
+- `strategies/`: Hypothesis strategies for the core's types.
 """

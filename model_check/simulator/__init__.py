@@ -20,7 +20,7 @@ The modules for a single run:
 - `run` holds the state of a run, `links` its network, and `servers` the interface to the
   implementation; `core` implements that interface for a core.
 - `run_checker` checks each step against all safety properties and per-server rules.
-- A `chooser` proposes the next moves; `choosers` has the strategies. `stabilize` takes moves until
+- A `chooser` proposes the next moves; `choosers/` has the strategies. `stabilize` takes moves until
   the cluster is quiet, and `goals` until a server is elected or an entry is replicated.
 - `shorten` minimizes a run with a violation. Code that shares nothing with this package then
   replays it. It removes moves (`move_removal`, `removal_orders`), and tries a lower age
@@ -32,8 +32,8 @@ The modules for a single run:
 - `failures` limits the time lost to crashed servers. `controls` stages damage that a check must
   notice.
 
-Three searches are built on these. `guided` looks for any violation. `healing` ends all faults, and
-checks that the cluster makes progress. `consequences` leads from a broken rule to a violated
-property. `against` lets them pass over the violations that an earlier build shows too.
-`availability` checks progress while a fault lasts.
+Three searches are built on these. `guided/` looks for any violation. `healing/` ends all faults,
+and checks that the cluster makes progress. `consequences/` leads from a broken rule to a violated
+property. `against/` lets them pass over the violations that an earlier build shows too.
+`availability/` checks progress while a fault lasts.
 """

@@ -32,22 +32,30 @@ on what all beliefs of a server agree on, in time linear in the length of the tr
 the snapshots that a state machine loads with what it has applied (`state_machines`).
 
 **Speed.** Steps that only replicate entries or serve reads, and show everything, are accepted
-without beliefs (`routine`, `native.plain`). That is ten times as fast, but needs a ``synchronous``
+without beliefs (`routine/`, `native.plain`). That is ten times as fast, but needs a ``synchronous``
 trace that does not claim ``persist``.
 
 **Memory.** Steps, messages and old entries are kept in temporary files (`spilling`). So memory
 grows only with elections and potential violations.
 
-Read the modules in this order: `claims`, `steps`, `whole`, `native.lines`, `native.reader`,
-`delivery`, `order`, `shown_logs`, `belief`, `candidates`, `outputs`, `estimator`, `lookahead`,
-`late`, `promises`, `refusals`, `earlier_states`, `writes`, `server`, `inconclusive`,
-`cluster_properties`, `unshown_leaders`, `reads`, `state_machines`, `single_steps`,
-`property_checks`, `monitor`, `judge`, `fallbacks`.
+**The modules,** in the order in which to read them:
+
+- Input: `claims`, `steps` and `whole` are the types. `native/` reads raft-ref's own format, and
+  `etcd/` that of etcd. Then come `delivery` and `order`.
+- One server: `shown_logs` rebuilds its log, and `outputs` what it has sent and applied. See above
+  for `belief`, `candidates`, `estimator`, `lookahead`, `late`, `promises`, `earlier_states`,
+  `writes` and `server`. `refusals` finds the deviations that may explain a violation, and
+  `inconclusive` the steps that show too little.
+- The cluster: `cluster_properties`, `reads` and `state_machines`. `unshown_leaders` excuses some
+  double votes. `single_steps` has the checks that need no earlier step, and `property_checks` those
+  that do.
+- The whole check: `monitor` takes one step at a time, `judge` a whole trace, and `fallbacks` allows
+  the known safe deviations.
 
 `verdict` has the result, and `milestones` says whether a trace shows enough for a pass. `answer`,
 with `describe`, and `report` give it in words and as JSON. `migration` upgrades an old header.
 
-**To add a format**, write a reader like `etcd`. Name it in `files`, and its default profile in
+**To add a format**, write a reader like `etcd/`. Name it in `files`, and its default profile in
 `model_check.cli.trace`. A reader must never make a correct server look wrong. So give ``UNSET`` for
 a missing value, ``UnmodelledEvent`` for an event outside the rules, ``TraceError`` for an
 unreadable line, and only the ``Claims`` that the log guarantees.

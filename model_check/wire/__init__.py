@@ -2,7 +2,7 @@
 
 Such a wire shows no server's state, so the checks look for messages that contradict each other. For
 example, a follower acknowledges entry 7, and with no other leader in between asks for votes with a
-log that ends at entry 5: it has lost entries. The entry point is `verdict.check_wire`.
+log that ends at entry 5: it has lost entries. The entry point is `check_wire` in `verdict`.
 
 The modules of this package use these terms:
 
@@ -43,5 +43,5 @@ The second pass, `all_checks`, replays the translated events:
 the verdict in words, and as JSON. `quotes` puts a message into words, and `milestones` says whether
 a wire shows enough for a pass.
 
-`proxy` records the wire of an etcd cluster.
+`proxy/` records the wire of an etcd cluster.
 """

@@ -19,7 +19,7 @@ A finding's ``needs`` are the conditions that its run had met by then. *Unusual*
 rare, and identify races; see `model_check.findings.races`.
 
 - `search`: the entry point, which has `planning` make the runs and `batch` collect them.
-- `harness`: the program of a run. `runner` starts it, and `judges` checks the records of a user's
+- `harness`: the program of a run. `runner/` starts it, and `judges/` checks the records of a user's
   own Raft.
 - `kits`: the words in which the user of each kit reads advice.
 - `runs`: makes one run, and checks its records. `steps` checks those of single servers by `spec`.
@@ -28,7 +28,8 @@ rare, and identify races; see `model_check.findings.races`.
 - `against`: compares the findings with those of the base, with the help of `functions`.
 - `upgrades`: plans runs that start on the base, and tells whether a finding needs both versions.
 - `reduce`: finds a run with fewer non-default settings for each group.
-- `examples`: shortens and saves runs of the world. `replay` repeats one, and says if it still fits.
+- `examples/`: shortens and saves runs of the world. `replay` repeats one, and says if it still
+  fits.
 - `evidence`: repeats a finding with probes, to locate it. `suspects` weights its steps.
 - `calm`: makes runs of the world without faults, to test the adapter and the reading of messages.
 - `scenes`: the seeds of the scripted runs. `controls`: runs with damage that the judges must

@@ -1,10 +1,10 @@
 """A cluster that runs: the pure core with a clock, a network, a disk and clients.
 
 ================  =================================================================================
-`server`          one server, without effects: inputs go in, effects come out
-`io`              what carries them out live: asyncio, TCP, SQLite; a server as a process
-`simulation`      the same servers under a simulated clock, network and disk
-`torture`         faults injected into a live cluster on one machine
+`server/`         one server, without effects: inputs go in, effects come out
+`io/`             what carries them out live: asyncio, TCP, SQLite; a server as a process
+`simulation/`     the same servers under a simulated clock, network and disk
+`torture/`        faults injected into a live cluster on one machine
 `history`         the operations of clients, as they are checked afterwards
 `workload`        the commands that test clients send
 ================  =================================================================================

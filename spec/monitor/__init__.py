@@ -9,4 +9,8 @@
    `profiles` list the `deviations` of implementations, which it tolerates; `conditions` states
    them, over `quantities`. `fallbacks` chooses the built-in ones that a run needs.
 3. `run.RunMonitor` does so for all servers of a run.
+
+`reconfiguration` splits a leader's step in which its members change. `exemptions` lifts some rules
+after a disk has failed. Further quantities are in `candidacy_quantities` (a repeated candidacy),
+`read_quantities` (answered reads) and `redirect_quantities` (the leader that a client is sent to).
 """

@@ -49,13 +49,14 @@ saves solvers time.
 - The list of obligations is complete, the formulas in `properties` state what the paper does, and
   the solvers and the translation to SMT-LIB are correct.
 
-**Reading order.** `vocabulary`, `step` and `guards` (the rules); `state`, `actions` and
-`decomposition` (what may happen); `invariants` and `properties` (what holds); `induction` (what is
-proved), of which `obligations` and `spec.proof.extended` are instances. `lemma` has proofs in
-steps, and `logic` has formulas as such. `interpretation` ties symbols to observed steps, and
-`finite_domains` lets solvers find counterexamples. `received`, `clients`, `leases` and `on_apply`
-have what the proof of the core takes from the invariants. Solvers are called by
-`model_check.proof`, never from here.
+**Reading order.** `vocabulary`, `step` and `guards/` (the rules); `state`, `actions/` and
+`decomposition` (what may happen); `invariants/` and `properties` (what holds); `induction` (what is
+proved), of which `obligations` and `extended/` are instances. `lemma` has proofs in steps, and
+`logic/` has formulas as such. `interpretation` ties symbols to observed steps, and `finite_domains`
+lets solvers find counterexamples. The proof of the core takes further facts from the invariants
+(`established`): on an arriving message (`received`), on clients' requests (`clients`), on `leases`,
+and on changes that take effect when applied (`on_apply`). `progress` has those for the proof of
+progress. Solvers are called by `model_check.proof`, never from here.
 
 The basic proof fails without any one of its invariants, or of the 43 rules that it needs. The
 extended proof needs twelve more rules. For each, a test replays a harmful run that breaks only that

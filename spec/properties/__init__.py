@@ -5,9 +5,14 @@ A property judges the states, events and outputs of the servers of a cluster, ne
 produced them. `spec.property_forms` explains the forms of properties.
 
 - `figure_3` has the paper's five, and `figure_3_fast` forms of three of them for long logs.
-- `auxiliary`, `term_order`, `snapshots`, `reads` and `answers` have the other safety properties.
-- `key_value` and `accounting` need only what clients see. `progress` demands a reaction.
-- `changes` and `sorted_sets` make the checks fast.
+- `auxiliary` has what these five need or leave out. `term_order`: the terms in a log never
+  decrease. `snapshots`: they cover only committed entries. `reads`: they are linearizable.
+  `answers/`: clients are told the truth about their writes.
+- Two need only what clients see: `key_value/` judges the values of a store, and `accounting` that
+  each acknowledged write takes effect once.
+- `progress` demands a reaction in a step.
+- For speed, `changes` skips the properties that a step cannot affect, and `sorted_sets` holds their
+  history.
 
 To add a property:
 

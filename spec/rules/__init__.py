@@ -12,8 +12,18 @@ A rule is a predicate over an `ObservedStep`, a step as an outside monitor obser
 of the rule: one sentence, shown to users. Each rule cites the paper ("Fig. 2" is the box on page
 4), and names the function of `raft_ref` that implements it.
 
-There is a module for each topic: `term`, `vote`, `election`, `log`, `append`, `commit`, `apply`,
-`restart`, `message` and `client`. The rules of features are in `spec.extensions`.
+There is a module for each topic. The rules of features are in `spec.extensions`.
+
+- `term`: it only rises, for a reason, and ends any leadership.
+- `vote`: once a term, only for an up-to-date log, and truthfully.
+- `election`: only a candidate with a majority becomes leader.
+- `log`: how a log may change; a leader only appends, and a follower only follows a leader.
+- `append`: what an AppendEntries and its acknowledgement may say about the sender's log.
+- `commit`: when a leader or a follower may raise its commit index.
+- `apply`: only committed entries are applied, in their order.
+- `restart`: the term, the vote and the log survive it.
+- `message`: all that is sent is well-formed.
+- `client`: a redirect names only a leader that the server knows of.
 
 ``CONTRIBUTING.md`` says how to add a rule.
 """

@@ -10,6 +10,6 @@ and `installs` from replacing the original's programs. `omissions` keeps a copy 
 nowhere else. `python_imports` makes Python import from the copy, and `go_dependency` adds a Raft
 that is a Go dependency to it.
 
-`threads` prepares the build of a Go Raft that owns its threads. `scaffold` writes the files of a
+`threads` prepares the build of a Go Raft that owns its threads. `scaffold/` writes the files of a
 new project.
 """

@@ -1,7 +1,7 @@
 """Turns the outcome of a check into its `Answer`. Nothing here changes a verdict.
 
-`answer_of` first takes the answer of the driver, `stepped` or `threads`, which tells the causes and
-the work. It then adds what is the same for both: known bugs and places in the `source`, the
+`answer_of` first takes the answer of the driver, `stepped/` or `threads/`, which tells the causes
+and the work. It then adds what is the same for both: known bugs and places in the `source`, the
 violations that a base or a baseline has `excused`, and the limits of `availability`. An adapter
 that breaks the protocol gets the answer of `failure`. `left_out` names what an adapter cannot do.
 """

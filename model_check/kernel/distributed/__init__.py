@@ -17,6 +17,7 @@ Actors and threads resume each other's checkpoints.
 counted twice. Any loss ends the search as a whole, and `explorer` resumes it from its checkpoint.
 Checkpoints pass through the driver, so that the machines need no shared file system.
 
-Read `explorer`, `driver`, then `actor`. `connection` starts or joins a cluster, with the programs
-`launcher` and `watchdog`. `pool` spreads independent calls, such as whole searches, over one.
+Read `explorer` (the entry point), `driver` (the supersteps), then `actor` (one partition).
+`connection` starts or joins a cluster, with the programs `launcher` and `watchdog`. `pool` spreads
+independent calls, such as whole searches, over one.
 """

@@ -50,11 +50,13 @@ hashing or hash compaction. Only a beam search skips states, and it says so.
 
 To read the code, begin with `layout`. Then follow the search from the outside in: `explorer`
 (options, symmetry group), `search` (levels, batches, phases), `kernels` and `rows` (one row and its
-successors), `storage`, `insertion` and `packing` (the state store). The tables are built by
-`tables`, `derived`, `derived_images`, `component_steps` and `base_columns`, from the numbers in
-`values`, `steps` and `property_tables`. `ancestors` and `runs` reconstruct counterexamples.
-`compiled`, `intrinsics`, `prepared` and `compiling` deal with the compiler. `arrays`, `buffers` and
-`growing` allocate memory, and `position` says how far a search has come. `beam` expands only some
-states of a level, `global_properties` checks the properties that need a whole state, and
-`first_uses` finds the first state that enables each local step.
+successors), `storage`, `insertion` and `packing` (the state store). `tables` owns the tables, and
+fills in the misses. `base_columns` has the base tables, from the numbers in `values` and `steps`.
+`derived` and `component_steps` compute the derived tables, `derived_images` their renamings, and
+`property_tables` the results of properties. `ancestors` and `runs` reconstruct counterexamples.
+`compiled` has Numba's decorators, and `intrinsics` three processor instructions. `prepared` has all
+functions compiled ahead of time, by the program `compiling`. `arrays` has two containers, `buffers`
+a worker's scratch arrays, and `growing` enlarges the tables. `position` says how far a search has
+come. `beam` expands only some states of a level, `global_properties` checks the properties that
+need a whole state, and `first_uses` finds the first state that enables each local step.
 """

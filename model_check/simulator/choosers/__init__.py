@@ -11,5 +11,5 @@
 - `scenes` has the parts of the scenes in `clients`, which put answers at risk, and in `disks`,
   which aim faults at storage operations. `guarantees` has the scenes that test Raft's own
   guarantees.
-- `phases` builds random runs from a few leader terms, each kind around one feature of Raft.
+- `phases/` builds random runs from a few leader terms, each kind around one feature of Raft.
 """

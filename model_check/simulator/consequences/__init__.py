@@ -9,10 +9,10 @@ on the same servers:
 - It first follows `guides`: the run that broke the rule, and recorded runs in which breaking the
   same rule violates a property.
 - It continues with random strategies. Some set up a state or trigger the bug again
-  (`model_check.simulator.consequences.strategies`), and others try to violate a property at once
-  (`model_check.simulator.consequences.violation_strategies`).
+  (`strategies`), and others try to violate a property at once
+  (`violation_strategies`).
 - It returns to the states that are closest to a violation, such as a state in which a server that
-  lacks a committed entry could win an election (`model_check.simulator.consequences.risk`).
+  lacks a committed entry could win an election (`risk`).
 
 `monitor` checks a run that continues after a broken rule. `dependence` tests which broken rules a
 run's violation needs, by repeating it with each repaired (`repaired_run`, `corrections`), unless

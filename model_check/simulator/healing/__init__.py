@@ -10,7 +10,7 @@ servers that run. `disks` ends the faults of disks. `phase` and its `healer` tak
 `timers` chooses its timeouts by the leaders' `contacts`. `goals` has the list, with further goals
 for `reads`, membership `changes` and `transfers`. If a goal is still `unmet` at the phase's
 `limits`, and none of the `exemptions` applies, `finding` describes the stall by its `symptoms`.
-`replay` repeats a run with a stall. In the phases of `lasting`, one fault stays.
+`replay` repeats a run with a stall. In the phases of `lasting/`, one fault stays.
 
 The whole state of a core is visible (``is_white_box``). A library is seen only through its adapter,
 so less is demanded of it.

@@ -10,5 +10,7 @@ rules themselves (`model_check.trace.monitor`), so each finding comes from them.
 ``tests/trace/test_traces_routine.py`` requires that verdicts, and all that the monitor knows
 afterwards, are the same with this package and without it, also for traces with a fault.
 
-Read the modules in this order: `steps`, `trunk`, `reads`, `server`, `cluster`.
+In reading order: `steps` has their compact form, and `trunk` the one log that servers share.
+`reads` checks reads and leases, and `server` the other steps. `cluster` decides whether a server
+takes this path.
 """

@@ -7,5 +7,5 @@ simulated.
 
 `file_faults`, `file_status` and `listings` are parts of the file functions. `databases` and
 `sqlite_syncs` cover SQLite, and `shelves` covers `dbm`. `variables` and `imports` give each start
-of a server fresh modules.
+of a server fresh modules. `threads` keeps AnyIO and aiosqlite from starting real threads.
 """

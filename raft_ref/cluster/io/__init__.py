@@ -41,6 +41,7 @@ the others from making progress.
 `wire`            encodes and decodes frames; `frame_checks`: validates them; `frame_reader`
 `sqlite`          stores the persistent state; `rows`: its tables; `storage_errors`
 `inspection`      verifies the database before it is used, with `wal_check` and the `watermark`
+`migrations`      upgrades older databases; `settings_migration`: older settings files
 `trace_file`      writes the trace
 `logs`            writes logs as lines of JSON
 `metrics`         counts and measures; `metrics_server`: answers Prometheus

@@ -8,6 +8,10 @@ every action preserves is preserved by every step that obeys the rules.
 An action allows all that the guards allow. Beyond them, there are only the assumptions about the
 network (`spec.proof.actions.action.DELIVERY`) and about applying discarded entries
 (`spec.proof.discarded`), and updates of evidence and ghost variables.
+
+`action` defines the type. `election` changes the term, vote or role, and `log` the log. `output`
+commits, sends and applies. `read` begins, confirms and ends reads, and `snapshot` takes and
+installs snapshots.
 """
 
 from __future__ import annotations

@@ -33,7 +33,8 @@ its synchronous writes:
 - The frame of the induction in `step_lemmas`; solvers prove its step.
 - Induction over natural numbers, as `spec.proof.lemma.Lemma.goals` states it.
 
-**Reading order.** `scope`; `vocabulary`, `step` and `guards`; `state`, `own_step`, `actions`,
-`step_lemmas` and `decomposition`; `invariants`, `consequences`, `in_force` and `properties`;
-`obligations`. `interpretation` ties symbols to observed steps.
+**Reading order.** `scope` (the clusters and assumptions); `vocabulary`, `step` and `guards/` (the
+rules); `state`, `own_step`, `actions/`, `step_lemmas` and `decomposition` (what may happen);
+`invariants/`, `consequences`, `in_force` and `properties` (what holds); `obligations` (what is
+proved). `interpretation` ties symbols to observed steps.
 """

@@ -23,6 +23,10 @@ which the servers have the same states. This argument is trusted, and its steps 
 
 The rules on asynchronous disks and on membership changes have their guards in
 `spec.proof.extended.guards`. The others without a guard are never assumed: see `WITHOUT_GUARD`.
+
+The modules are `term`, `vote`, `election` (becoming leader), `log` (its changes), `append` (sending
+and acknowledging AppendEntries), `commit`, `apply`, `restart` and `message` (well-formedness).
+`read` and `snapshot` have the rules of these two extensions.
 """
 
 from __future__ import annotations

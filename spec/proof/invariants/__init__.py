@@ -1,4 +1,10 @@
-"""The inductive invariants, and their consequences."""
+"""The inductive invariants, and their consequences.
+
+`invariant` defines the type. Each layer has a module: `election` for Election Safety,
+`log_matching`, `completeness` for Leader Completeness, `commit` for State Machine Safety, and
+`read` for linearizable reads. `snapshot` shows that snapshots are committed prefixes.
+`consequences` has what follows from them all in one state.
+"""
 
 from __future__ import annotations
 

@@ -2,6 +2,11 @@
 
 Most are those of `spec.proof.actions`, with further ghost variables. Four are new: `disk.submit`,
 `disk.complete`, `disk.release` and `crash.crash`.
+
+`action` defines the type. `election` changes the term, vote or role, and `winner` proves that a new
+leader has all committed entries. `proposal` appends at a leader, and `log` changes a follower's log
+or compacts one. `output` commits, sends and confirms reads. `disk` has the writes, and `crash`
+loses them.
 """
 
 from __future__ import annotations

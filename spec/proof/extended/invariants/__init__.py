@@ -1,4 +1,11 @@
-"""The inductive invariants of the proof with disks and membership changes."""
+"""The inductive invariants of the proof with disks and membership changes.
+
+`invariant` defines the type, and `shared` reuses those of the basic proof. The others say:
+
+- `election`: no crash takes back a counted vote; `disk`: nor an acknowledged entry.
+- `members`: each change waits until the one before is committed.
+- `completeness`: Leader Completeness holds. `read`: a deposed leader confirms no read.
+"""
 
 from __future__ import annotations
 
