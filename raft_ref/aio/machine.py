@@ -53,12 +53,17 @@ class Setup:
     options: dict[str, str]
     traits: Traits = field(default_factory=Traits)
     is_traced: bool = False
-    """Whether spare servers look for denied calls that the Raft catches. That is slow."""
+    """Whether spare servers look for system calls that the sandbox has had the kernel deny, such as
+    a write to a real file, even if the Raft catches the error. That is slow."""
     slow_part: str = ""
+    """A sentence for the report on what makes this Raft's events slow, if the trial was slow."""
 
 
 class Machine:
-    """The server ``node``, started on an empty disk."""
+    """The server ``node``, started on an empty disk.
+
+    ``choices`` settles what Linux leaves open, such as the order of a directory or short reads.
+    """
 
     def __init__(
         self,
@@ -82,6 +87,7 @@ class Machine:
             given = names, self.files, setup.traits.storage
             self.files.faults = DiskFaults(*given, is_in_minority=2 * node < len(setup.nodes))
         self.files.unsynced.loses_names = "reordered_writes" in names
+        # Under bare POSIX, a file's name is durable only after a sync of its directory.
         self.files.unsynced.is_bare_posix = setup.server_type.bare_posix
         self.faults: DiskFaults | None = self.files.faults
         # The clocks differ, since a Raft may seed its generator with the time.
@@ -146,7 +152,10 @@ class Machine:
     ) -> list[str]:
         """Crash and start again. Return notes on the writes that are lost.
 
-        ``kept`` is None for a kill. Otherwise `lose` applies it to the losses of ``power``.
+        ``kept`` is None if only the process is killed. Otherwise the power fails, and ``power``
+        says which kinds of unsynced changes are at risk. ``kept`` is then a bit mask of those that
+        survive, with the lowest bit for the newest: 0 loses all. ``damage`` names a record of the
+        log or snapshot that is made unreadable before the start.
         """
         process = self.process
         # A server that has stopped after a disk fault keeps the disk as it was at that moment.
@@ -201,8 +210,9 @@ class Machine:
 def spare_machine(
     setup: Setup, node: int, seed: int = 0, threshold: int = DEFAULT_THRESHOLD
 ) -> Iterator[Machine]:
-    """Provide a server for an experiment. It runs without the probes, so that locations and
-    coverage do not attribute its code to a step of the check."""
+    """Provide a server for an experiment. It runs without the *probes*, the trace function that
+    records which of the Raft's code has run. So locations and coverage do not attribute its code to
+    a step of the check."""
     trace = sys.gettrace()
     sys.settrace(trace_denials if setup.is_traced else None)
     try:

@@ -5,6 +5,9 @@
 //! adapter turns the event into calls of the public API, and answers with the server's effects and
 //! its new state. There is no real clock, network or disk. The kit, which the build adds,
 //! implements this exchange.
+//!
+//! The adapter also checks *promises*: what the library's documentation guarantees beyond the rules
+//! of Raft. `promises.rs` declares them, and `require!` records a broken one for the answer.
 
 #[macro_use]
 mod promises;
@@ -76,10 +79,12 @@ struct Peer {
     checked_round: u64,
     /// The messages of the next `Ready`, each with its description from when it was made.
     unsent: Vec<(eraftpb::Message, Message)>,
-    /// The size of all windows, if the application has adjusted it.
+    /// The size of all windows, if the application has adjusted it. A follower's *window* is the
+    /// number of appends that may be in flight to it, the library's `max_inflight_msgs`.
     window: Option<usize>,
     /// Each server with its commit group, while group commit is on.
     groups: Option<Vec<(Id, u64)>>,
+    /// What the `Ready`s so far have handed to the application. The next is checked against it.
     handed: check_ready::Handed,
     /// For each follower, the last index of each append that it has not acknowledged.
     in_flight: BTreeMap<Id, VecDeque<u64>>,
@@ -101,6 +106,8 @@ struct Peer {
 impl Server for Peer {
     type Settings = Rc<Settings>;
 
+    /// About how many steps the servers take in a second. It scales the random runs that the
+    /// adapter takes by itself.
     const SIMULATION_SPEED: u32 = 130_000;
 
     fn configure(init: &mut Init) -> Result<(About, Rc<Settings>), String> {
@@ -312,7 +319,10 @@ impl Peer {
                 Self::start(id, &peer.settings, disk, resumed_at.unwrap_or(snapshot), errors);
             *peer = Self { reads: peer.reads.after_restart(), resumed_at, ..started };
         };
-        // If a start fails, the node from a start without errors shows the disk.
+        // `Armed` has the read errors that raft-ref has ordered and that are still to come. They
+        // survive the crash, and may make the start panic, which leaves no node to report on. So
+        // the server first starts without them. If any are armed, it starts again with them; should
+        // that fail, the first node stays, stopped, and shows the content of the disk.
         let armed = self.read_errors().armed();
         start(self, ReadErrors::default());
         self.node.mut_store().read_errors = ReadErrors::new(armed);

@@ -3,6 +3,11 @@
 The runs, or *schedules*, are those that expose the bugs planted in the reference Raft, or generated
 ones. `PlayedSearch` only supplies them. Its base class keeps a *witness*, the simplest run so far,
 for each kind of violation. `model_check.plan.adapter.searches` creates it.
+
+A schedule takes three forms. A `SelectedRun` says what to play: actions of the reference Raft, or a
+seed. These come in *jobs*, batches of one kind. The `Player` makes one or more `Script`s of each:
+functions that take its moves on the user's Raft, for example with fast or with slow disks. A `Run`
+is what has happened when a script was played. All runs of a selection form a *campaign*.
 """
 
 from __future__ import annotations
@@ -58,6 +63,8 @@ class PlayedSearch(ContinuingSearch[AdapterMessage]):
                 if run in played:  # one run may expose several bugs
                     continue
                 played.add(run)
+                # A run that is known to expose a planted bug gets one more script, which pursues
+                # its goals, such as an election, instead of repeating its messages.
                 scripts = self._player.scripts(run, is_known=job.kind == "mutants")
                 yield from map(self._play, scripts)
 
@@ -65,6 +72,7 @@ class PlayedSearch(ContinuingSearch[AdapterMessage]):
         """Play ``script`` from the initial state, count its coverage, and return the run."""
         started = time.monotonic()
         run = self._start.resume()
+        # At a violation, the inherited `_goes_on_after` records it, and says whether to play on.
         with self._deadline.phase(PLAYING):
             driver = self._player.perform(script, run, self._before_each, self._goes_on_after)
         self._progress.add(driver.coverage)

@@ -1,5 +1,8 @@
 """A witness for every path of the core: concrete inputs with which the real step takes it.
 
+``raft-ref prove paths`` calls `paths_of` for each *case*: a role and a kind of event, such as "a
+follower receives AppendEntries". `refutation` calls it, too, for inputs to try on the real code.
+
 A *path* is the way that a step goes at each branch of the source, outside the repeated part of a
 loop: how many peers or entries there are makes no other path. The solver lists the paths of a case
 that the proof's assumptions allow. If these contradicted each other, it would find none.
@@ -10,8 +13,10 @@ way at a branch, and each statement, also within a loop, for each call that lead
 Leases, follower reads and changes on apply are left out. Witnesses are searched among small inputs
 only. For all but 15 cases, z3 proves that larger inputs add no further path.
 
-With membership changes, the cases are those of the proof: heads, stages and contracts. A stage is
-no step, so its witnesses give no test vectors. These come from the outcomes of whole steps.
+With membership changes, the proof cuts a step into its *head*, which handles the event, and the
+*stages*, the functions that follow it (`stages`). It replaces two functions that search the log by
+formulas, their *contracts* (`contracts`). Each of these parts is a case here, too. A stage is no
+step, so its witnesses give no test vectors. These come from the outcomes of whole steps.
 """
 
 from __future__ import annotations
@@ -61,6 +66,8 @@ LARGE = 2**32
 """The terms of a large witness exceed this, and so do its indexes if a log may be compacted. They
 stay below 2**53, so JSON represents them exactly in every language."""
 _EFFORTS = (Effort(0, 2_000), Effort(1, 2_000))
+"""The attempts to prove that no path is missing, of 2,000 ms each. The second gives the solver more
+instances of the laws on collections."""
 
 Witness: TypeAlias = tuple[Any, ...]
 """The arguments of a call; those of a step are `StepInputs`."""
@@ -114,7 +121,7 @@ def paths_of(
 ) -> CasePaths | None:
     """A witness for each path in each style; without ``styles``, any witness. None if the feature
     that is on makes no difference to the case."""
-    if isinstance(case := question.case, SideCase):
+    if isinstance(case := question.case, SideCase):  # no step: a contract, or the disk's code
         goals, _, call = case.goals(ProofSubject(), case.features)
         assert call is not None
         return _PathListing(question, call, goals[-1].assumed, ZERO, large).answer()
@@ -167,6 +174,7 @@ class _PathListing:
         self._call = call
         self._assumed = assumed
         self._pivot = pivot
+        """The server that takes the step, which the solver's laws on counts treat separately."""
         # A head and its stages may append two entries. With the default ``large``, the bound on
         # numbers is just below 2**53.
         added = 2 if question.part == "staged step" else 1
@@ -180,7 +188,8 @@ class _PathListing:
         self._styles: list[list[str]] = []
         self._legal: list[str] = []
         """The flags that all witnesses in a style have."""
-        # The evidence is no input. For the rest, the solver's word is not taken.
+        # `_takes` evaluates the assumptions on each witness, so as not to trust the solver. It must
+        # skip those on ghost variables, for which a witness has no values.
         self._checked = conjunction(it for it in conjuncts(assumed) if not _has_ghost(it))
         self._paths: list[list[bool]] = []
         self._witnesses: list[tuple[Witness, ...]] = []
@@ -259,6 +268,8 @@ class _PathListing:
 
 
 def _has_ghost(formula: Sym) -> bool:
+    """Whether it reads a *ghost variable*: one that only the proof keeps, such as the votes that
+    have arrived, and that is no input of the code."""
     return any(it.op == "apply" and it.data.is_ghost for it in subterms([formula], lambda _: True))
 
 

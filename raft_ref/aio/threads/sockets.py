@@ -1,4 +1,7 @@
-"""Blocking and non-blocking sockets on the server's connections and datagram endpoints.
+"""Simulated sockets, blocking or not, for a user's Python Raft that runs on threads.
+
+`raft_ref.aio.serving` calls `install` once, when the adapter starts. From then on, a server that
+calls ``socket.socket()`` gets a `Socket`, whose bytes travel through the network in memory.
 
 Unless the run has short reads, a read returns bytes of only one frame, as it does on a network that
 is not congested. A write never blocks, but may be short; see `raft_ref.aio.choices`. The sockets of
@@ -138,7 +141,7 @@ class Socket(socket.socket):
         if not end.received:
             raise _error(errno.EINVAL)
         end.threads.sockets[descriptor := next(end.threads.descriptors)] = end.received.popleft()[0]
-        end.threads.progress += 1
+        end.threads.progress += 1  # tells the scheduler that a thread that polls is not idle
         accepted = Socket(self.family, self.type, fileno=descriptor)
         return accepted, accepted._end.peer
 
@@ -206,12 +209,13 @@ class Socket(socket.socket):
         end = self._readable(flags)
         if not end.received:
             if thread := running().thread:
+                # If the thread raises before it next waits, the closed connection may excuse that.
                 thread.last_end_of_stream = thread.slices
             return b"", None
         data, sender = end.received[0]
         if not flags & socket.MSG_PEEK:
             end.received.popleft()
-            end.threads.progress += 1
+            end.threads.progress += 1  # as in `accept`
             if len(data) > bufsize and self.type == socket.SOCK_STREAM:
                 end.received.appendleft((data[bufsize:], sender))
             elif flags & socket.MSG_WAITALL and len(data) < bufsize:
@@ -243,6 +247,8 @@ class Socket(socket.socket):
             raise _error(errno.EPIPE)
         end.writer = end.threads.loop.thread
         if not waits and isinstance(end.transport, Connection):
+            # The trial before the check notes such a send. Only a Raft that makes one gets runs
+            # with a small buffer, in which a send may be short.
             end.threads.traits.sends_without_waiting |= end.threads.traits.is_learning
         taken = data if waits else data[: end.send_buffer()]
         if len(taken) < len(data) and end.send_buffer() < LARGEST_BUFFER:

@@ -21,8 +21,11 @@ func init() {
 	for _, trap := range []uintptr{sysPidfdOpen, sysIoUringSetup, syscall.SYS_IO_SETUP} {
 		Intercept(trap, func(Call) (uintptr, syscall.Errno) { return 0, syscall.ENOSYS })
 	}
-	// These calls may be made on a simulated socket. The numbers are the positions of their
-	// pointers.
+	// These calls may be made on a simulated socket, which the kernel does not know. OnDescriptor
+	// then hands them to package network; on any other descriptor, they reach the kernel.
+	//
+	// The numbers are the positions of the arguments that are pointers. Go may move a stack while a
+	// handler runs, and updates only the addresses that it knows to be pointers.
 	for trap, pointers := range map[uintptr][]int{
 		syscall.SYS_READ: {1}, syscall.SYS_READV: {1}, syscall.SYS_SHUTDOWN: {}, syscall.SYS_DUP: {},
 		syscall.SYS_WRITEV:     {1},
@@ -62,6 +65,8 @@ func guardSignal(c Call) (uintptr, syscall.Errno) {
 	return 0, syscall.EPERM
 }
 
+// refuseProgram ends the run. Package syscall calls it before it starts a program, as for os/exec;
+// hooks.go installs it there.
 func refuseProgram(program string) {
 	Refuse("starts the program "+program, "A subprocess would run outside the simulation: start the server by a function that needs none")
 }
