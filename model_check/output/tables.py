@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import io
 import re
 import shutil
 from collections.abc import Sequence
@@ -38,10 +37,14 @@ def table_lines(table: Table) -> list[str]:
         laid_out.add_column(Text(printable_lines(title)), justify=justify, overflow="fold")
     for row in table.rows:
         laid_out.add_row(*(Text(printable_lines(cell.expandtabs(4))) for cell in row))
-    text = io.StringIO()
-    rich.console.Console(file=text, width=width, color_system=None).print(laid_out)
+    # A console on standard output draws the borders in ASCII if its encoding lacks the lines.
+    console = rich.console.Console(
+        width=width, color_system=None, force_terminal=False, force_jupyter=False
+    )
+    with console.capture() as captured:
+        console.print(laid_out)
     title_lines = [printable_lines(table.title)] if table.title else []
-    return title_lines + text.getvalue().splitlines()
+    return title_lines + captured.get().splitlines()
 
 
 def _is_tall(row: Sequence[str], width: int) -> bool:

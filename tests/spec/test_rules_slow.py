@@ -10,6 +10,7 @@ from model_check.cli.main import run
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Means, Setup, check
 from spec.rules import RULES
+from tests.support.answers import flat
 
 pytestmark = pytest.mark.slow("rules")
 
@@ -29,6 +30,6 @@ def test_check_names_the_first_rule_that_a_mutant_breaks(
     assert report["rules"] is True
     assert report["violation"]["property"] == "FOLLOWER-SPLICE-CONFLICT"
     assert run(arguments) == 1
-    out = capsys.readouterr().out
-    assert "rule         A non-leader that changes its log deletes the first entry" in out
-    assert f"rules        all {len(RULES)}" in out
+    out = flat(capsys.readouterr().out)
+    assert "rule FOLLOWER-SPLICE-CONFLICT (§5.3): A non-leader that changes its log deletes" in out
+    assert f"State Machine Safety, {len(RULES)} rules" in out

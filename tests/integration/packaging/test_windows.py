@@ -31,7 +31,7 @@ WORK = {
     "adapter protocol": 0,
     "toy --source": 0,
     f"trace {TRACES / 'raftos.ndjson'}": 1,
-    "cluster simulate --runs 2 --jobs 2 --seconds 0.5 --dir simulated": 0,
+    "cluster simulate --runs 4 --jobs 2 --seconds 1 --dir simulated": 0,
     "linearizable simulated/history.ndjson": 0,
     "wire wire.ndjson": 1,
     "vectors --out vectors --servers 1": 0,
@@ -185,4 +185,6 @@ def test_the_plugin_leaves_other_tests_alone_and_refuses_an_adapter(tmp_path):
 
 def test_a_legacy_encoding_is_no_error_on_other_systems(tmp_path):
     command = [sys.executable, "-m", "model_check", "rules"]
-    assert "\\xa7" in succeed(command, tmp_path, PYTHONIOENCODING="ascii")
+    printed = succeed(command, tmp_path, PYTHONIOENCODING="tis-620")  # ASCII and Thai letters
+    assert "\\xa7" in printed
+    assert printed.startswith("+---")
