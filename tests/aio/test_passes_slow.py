@@ -72,6 +72,8 @@ CORRECT = [
     "InMemory NeverRestarts",
     "Compacting Drawn",
 ]
+UNCONTESTED = "--allow-untested=ElectionSafety"
+"""The scenes alone contest no election."""
 
 
 @pytest.fixture
@@ -137,12 +139,13 @@ def test_a_check_without_a_contested_election_is_inconclusive(check, monkeypatch
 
     monkeypatch.setattr(PlanResult, "reached", property(uncontested))
     code, text = check("Node Tiny")
-    assert (code, "no election was contested: check that" in text) == (4, True), text
+    reason = "no election was contested, so ElectionSafety was not tested: check that"
+    assert (code, reason in text) == (4, True), text
 
 
 @pytest.mark.parametrize("pair", INCONCLUSIVE)
 def test_a_check_that_could_not_fail_says_what_to_add(check, only_scenes, pair):
-    code, text = check(pair)
+    code, text = check(pair, UNCONTESTED)
     assert (code, INCONCLUSIVE[pair] in text) == (4, True), text
 
 
@@ -153,7 +156,7 @@ def test_a_correct_raft_is_not_reported_for_what_its_glue_hides(check, only_scen
 
 
 def test_reads_suffice_to_show_the_contents_of_a_snapshot(check, only_scenes):
-    code, text = check("WithNoOp OnlyReads")
+    code, text = check("WithNoOp OnlyReads", UNCONTESTED)
     assert code == 0, text
 
 
@@ -175,5 +178,5 @@ def test_a_correct_raft_passes_and_reaches_each_situation(check, tmp_path, pair)
 
 
 def test_a_pass_names_the_situations_that_it_did_not_reach(check, only_scenes):
-    code, text = check("Compacting Drawn", "--network=fifo")
+    code, text = check("Compacting Drawn", "--network=fifo", UNCONTESTED)
     assert (code, "not reached a snapshot of applied entries" in text) == (0, True), text

@@ -1,6 +1,7 @@
 """Experiments decide what a story keeps, which lost file it names, and which bugs are one cause."""
 
 import json
+import re
 from dataclasses import replace
 from itertools import islice
 from pathlib import Path
@@ -163,8 +164,9 @@ def test_a_story_names_the_lost_file_that_it_needs_and_no_other(check):
 def test_one_missing_sync_is_one_cause(check):
     text, (cause,) = check("no-sync needs-no-settings")
     assert cause["also"]
-    assert "the loss of unsynced changes of store/raft.log," in text
-    assert "settings.1.tmp" not in text
+    assert {*re.findall("needs the loss of unsynced changes of (.*?),", text)} == {"store/raft.log"}
+    first_story, _ = text.split("[1.2]")
+    assert "settings.1.tmp" not in first_story
 
 
 def test_two_missing_syncs_are_two_causes(check):

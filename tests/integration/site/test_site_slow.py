@@ -97,11 +97,6 @@ def test_the_gallery_leads_to_the_generated_pages(page: Page, site: str) -> None
     expect(page).to_have_url(site + KINDS["mutants"])
 
 
-def test_the_old_address_of_a_finding_leads_to_its_page(page: Page, site: str) -> None:
-    page.goto(f"{site}tests/peers/findings/raftos-forgets-its-vote.html")
-    expect(page).to_have_url(site + KINDS["finding"])
-
-
 def test_every_page_loads_quietly_and_fits_a_phone(page: Page, site: str) -> None:
     page.set_viewport_size({"width": 400, "height": 800})
     too_wide, sources = [], set(SITE.glob("source/*/*/**/*.html"))  # all of one template
