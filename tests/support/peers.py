@@ -131,7 +131,9 @@ def situations(
     """How many runs reach each milestone, and ``read_at_stale_leader``. None may have a finding."""
     adapter = Adapter(command=command, servers=3, options=options_in(options), step_timeout=30)
     found = Counter[str]()
-    with closing(Player(adapter, Setup(bounds=Bounds(), rules=True), PROFILES[profile])) as player:
+    space = Setup(bounds=Bounds(), rules=True)
+    setup = AdapterSetup(adapter=adapter, space=space, profile=PROFILES[profile])
+    with closing(Player(setup)) as player:
         plan = RunSelection(
             kinds=(kind,), walks=walks, features=frozenset(player.reader.init.features)
         )
