@@ -1,5 +1,6 @@
 """``raft-ref prove progress`` proves the core, and no core that can get stuck."""
 
+import ast
 import inspect
 import json
 import tomllib
@@ -40,12 +41,16 @@ def prove(capsys):
 
 def planted(bug, folder):
     module, name = bug["function"].split(".")
-    source = inspect.getsource(inspect.unwrap(getattr(import_module(f"raft_ref.{module}"), name)))
+    defined = vars(import_module(f"raft_ref.{module}"))
+    source = inspect.getsource(inspect.unwrap(defined[name]))
     source = source[source.index("def ") :]
     assert source.count(bug["old"]) == 1
-    names = f"import raft_ref.{module}\nglobals().update(vars(raft_ref.{module}) | globals())\n"
+    source = source.replace(bug["old"], bug["new"])
+    names = {node.id for node in ast.walk(ast.parse(source)) if isinstance(node, ast.Name)}
+    used = sorted((names & defined.keys()) - {name})
+    imports = "".join(f"from raft_ref.{module} import {each}\n" for each in used)
     path = folder / "mine.py"
-    path.write_text(names + source.replace(bug["old"], bug["new"]))
+    path.write_text(imports + source)
     return f"{path}:{name}"
 
 
