@@ -3,7 +3,7 @@ project around a Linux program, beside the example of that kind."""
 
 from __future__ import annotations
 
-import re
+import json
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import chdir, suppress
@@ -89,9 +89,14 @@ def _cost(command: Sequence[str], seed: int, *naming: str) -> _Cost:
     """Return the processor seconds, the peak memory and the runs of a quick check."""
     words = *command, "conform", "--depth=quick", f"--seed={seed}", *naming
     timed([*words, "--budget=0.1s"])  # only builds: a budget does not end a build
-    done, peak = timed_check(words)
-    runs = re.search(r"(\d+)\s+of\s+\d+\s+runs\s+in\s+virtual", done.output.decode())
-    return _Cost(round(done.processor_seconds, 1), peak, int(runs[1]) if runs else 0)
+    done, peak = timed_check([*words, "--json=-"])
+    try:
+        report = json.loads(done.output)
+        # Only this kind of report counts runs in virtual time; others may have other "runs".
+        runs = report["runs"] if report["command"] == "conform threads" else 0
+    except (ValueError, LookupError, TypeError):
+        raise BenchFailed(f"{' '.join(words)} gave no report; run it alone to see why") from None
+    return _Cost(round(done.processor_seconds, 1), peak, runs)
 
 
 def timed_check(words: Sequence[str]) -> tuple[TimedProcess, int]:
