@@ -189,10 +189,8 @@ PROBE = Probe(**WAY, round=1)
 CONFIRMED = Confirmed(**WAY, success=True, match_index=2, epoch=1)
 
 
-DERIVED = {"renaming", "vectors"}
+DERIVED = {"rendering", "renaming", "vectors"}
 """The consumers that handle whatever is declared, also what they were not written for."""
-FIELDS_DERIVED = DERIVED | {"rendering"}
-"""Those that handle whatever fields a message is declared with."""
 
 
 @pytest.mark.expensive
@@ -205,7 +203,7 @@ def test_an_unknown_kind_is_handled_as_declared_or_refused_or_found_out(consumer
 @pytest.mark.parametrize("consumer", CONSUMERS)
 def test_an_unknown_field_is_handled_as_declared_or_refused_or_found_out(consumer: str) -> None:
     left_out = _left_out(consumer, Confirmed, CONFIRMED)
-    if consumer in FIELDS_DERIVED:
+    if consumer in DERIVED:
         assert left_out == []
     else:
         assert {"Confirmed", "Confirmed.epoch"} & set(left_out)
