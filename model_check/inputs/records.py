@@ -64,7 +64,7 @@ class RecordFormat(Generic[T]):
 
 
 class Loose(NamedTuple):
-    """A record that the strict decoder has not accepted: its reader must mend it, or refuse it."""
+    """A record that the strict decoder has not accepted: its reader must fix it, or refuse it."""
 
     value: dict[str, Any]
     line: bytes
@@ -254,5 +254,5 @@ def _opening_quote(text: str, start: int, inside: int) -> int:
 
 
 def as_json(value: object) -> bytes:
-    """A mended record, for the strict decoder."""
+    """Return a fixed record as JSON, for the strict decoder."""
     return json.dumps(value).encode()

@@ -70,7 +70,7 @@ class RunStep(NamedTuple):
     changes: Sequence[str] = ()
     """The changes of the server's state."""
     outputs: Sequence[str] = ()
-    """What the server sends, applies or answers."""
+    """The messages, applied entries and answers of the server."""
     printed: Sequence[str] = ()
     """The lines that the servers have printed since the previous step."""
 
@@ -216,9 +216,9 @@ class Answer:
     replay: Replay | None = None
     """How to repeat a check that has no cause, such as one whose program has failed."""
     checked: str = ""
-    """What was checked, and how much of it."""
+    """The subject of the check, and the amount of work."""
     caveats: Sequence[Row] = ()
-    """What weakens the verdict, such as bounds and unchecked rules. Rows with the same label are
+    """The limits of the verdict, such as bounds and unchecked rules. Rows with the same label are
     shown as one list. Every form shows every label."""
     advice: str = ""
     """The next step."""
@@ -227,7 +227,7 @@ class Answer:
 
     @property
     def status(self) -> Status:
-        """What the verdict means to a script."""
+        """The meaning of the verdict for a script."""
         return STATUSES[self.verdict]
 
     @property

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import Literal, TypeAlias, get_args
 
 Status: TypeAlias = Literal["passed", "failed", "malformed", "adapter-failed", "inconclusive"]
-"""What a verdict means to a script. The position of a status in this list is its exit code."""
+"""The meaning of a verdict for a script. Its position in this list is the exit code."""
 
 _Right: TypeAlias = Literal[
     "holds",
