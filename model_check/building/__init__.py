@@ -28,6 +28,7 @@ These modules are their tools:
   `supervisor` builds the programs that run a Linux program in the simulated world.
 - `source_code` finds functions and lines, with `syntax_trees`. `stacks` reads the stack of a crash,
   and `assertions` recognizes functions such as ``assert``.
+- `traced_code` stands in for a `probed` build if the Raft runs in the checker's own process.
 - `library_part` names the library in a JSON report.
 
 To ship another library, add a folder to `model_check.adapters.libraries`. To treat some targets

@@ -5,13 +5,14 @@ that is a pure Python step function. The `Answer` is the value from which the te
 written.
 
 Without bounds, ``check`` runs a *plan* of many searches, which tells its findings in the same way,
-with `explain_run` and `core_finding`.
+with `explain_run`, `core_finding` and `located`.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
+from typing import cast
 
 from model_check.core_check.report import ReplayVerdict, SavedReport, report
 from model_check.explain.advice import advice_after_stop
@@ -27,17 +28,18 @@ from model_check.explain.exploration import (
     reached_rows,
     warnings,
 )
+from model_check.explain.locations import with_location
 from model_check.explain.notes import Note, note_rows, notes_section
 from model_check.explain.statements import why_unreproduced
 from model_check.findings.consequence import Consequence
+from model_check.locating.core_evidence import location_of_run, with_traceback
 from model_check.output.answer import Answer, Cause, Finding, Replay, Row, Section
 from model_check.output.report import as_json
 from model_check.output.rows import count
 from model_check.raft.check import CheckResult, RaftReplay, Setup
-from model_check.raft.monitored import core_steps
 from model_check.raft.own_core import mutant_named
 from model_check.raft.vacuity import unreached
-from model_check.simulator.consequences.dependence import blamed_breaches
+from model_check.simulator.consequences.dependence import blamed_in_core
 from raft_ref.support.text import listed
 from spec.milestones import DESCRIPTIONS
 from spec.monitor.profiles import profile_named
@@ -77,7 +79,7 @@ def check_answer(result: CheckResult) -> Answer:
         return answer
     explained = explain_run(setup, result.counterexample)
     cause = Cause(findings=[core_finding(result, explained, "1.json")])
-    return replace(answer, headline=explained.headline, causes=[cause])
+    return replace(answer, headline=explained.headline, causes=[located(cause, setup, explained)])
 
 
 def replay_answer(saved: SavedReport, run: RaftReplay, verdict: ReplayVerdict) -> Answer:
@@ -91,7 +93,7 @@ def replay_answer(saved: SavedReport, run: RaftReplay, verdict: ReplayVerdict) -
         return Answer(
             verdict="violated",
             headline=explained.headline,
-            causes=[Cause(findings=[explained.finding()])],
+            causes=[located(Cause(findings=[explained.finding()]), setup, explained)],
             checked=f"{core_name(setup.core, setup.mutant)}: one run",
             caveats=[("note", note)],
         )
@@ -124,10 +126,14 @@ def explain_run(
     The ``harmful`` rules have led to a consequence in some run of this check, so the answer never
     calls them minor.
     """
-    checker = replace(setup.bounds.checker, profile=profile_named(setup.profile))
-    rules = consequence.rules if consequence else None
-    blamed = blamed_breaches(run, [*core_steps(run.moments)], checker, rules)
-    return ExplainedRun(run, blamed, consequence, harmful)
+    blamed = blamed_in_core(setup, run, consequence.rules if consequence else None)
+    return ExplainedRun(with_traceback(setup, run), blamed, consequence, harmful)
+
+
+def located(cause: Cause, setup: Setup, explained: ExplainedRun, number: int = 1) -> Cause:
+    """Return the ``cause`` of this number with the places that its ``explained`` run points to."""
+    run = cast(RaftReplay, explained.run)
+    return with_location(cause, location_of_run(setup, run, explained.breach, number))
 
 
 def core_finding(result: CheckResult, explained: ExplainedRun, file: str) -> Finding:

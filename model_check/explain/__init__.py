@@ -4,7 +4,8 @@
 `story` retells its steps with the help of `clauses`, `causality` and `folding`, while `severity`,
 `stalls` and `crashes` say what the violation means. `bounds`, `exploration`, `notes` and `allowed`
 give the caveats of an answer. `runs` and `pytest_file` write a run as a diagram or a test, and
-`report` has the shared parts of JSON reports. Nothing here decides a verdict.
+`report` has the shared parts of JSON reports. `locations` names the places in the source at which
+to look. Nothing here decides a verdict.
 
 Smaller modules supply single sentences: `statements` those of rules and properties, `deviations`
 those of the allowed deviations, and `worst_cases` the harm of a rule that serves only liveness.

@@ -1,8 +1,9 @@
 """Names the functions of a target in which to look for the cause of a finding.
 
 `locator` turns the `Evidence` of a run into places in the source, whichever driver has made the
-run. `stepped_evidence` gathers it for a stepped Raft, by the runs of `recording`, and
-`model_check.world.evidence` for a Raft with threads. No verdict depends on any of this.
+run. `stepped_evidence` gathers it for a stepped Raft, by the runs of `recording`; `core_evidence`
+for a Python step function; and `model_check.world.evidence` for a Raft with threads. No verdict
+depends on any of this.
 
 The locator combines four sources:
 

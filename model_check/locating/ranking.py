@@ -21,15 +21,18 @@ import re
 from collections import Counter, defaultdict
 from collections.abc import Collection, Mapping, Sequence, Set
 from math import sqrt
-from typing import NamedTuple
+from typing import Any, NamedTuple, TypeAlias
 
 from model_check.building.probes.table import ProbeTable
 from model_check.building.source_code import SourceFunction, code_lines
 from model_check.findings.stall import Stall
 from model_check.kernel.actions import Deliver
+from model_check.kernel.counterexample import Replay
 from model_check.kernel.monitor import TOTALITY
 from model_check.locating.slicing import ExecutedCode, Slice
-from model_check.stepped.protocol.observed import AdapterReplay
+
+ClusterReplay: TypeAlias = Replay[Any, Any, Any, Any]
+"""A run of a stepped Raft, or of a core."""
 
 SAME_SERVER = 0.3
 OTHER_SERVER = 0.05
@@ -74,7 +77,7 @@ class WeightedRun(NamedTuple):
     slice: Slice = Slice()
 
 
-def step_weights(run: AdapterReplay, decisive: int) -> list[float]:
+def step_weights(run: ClusterReplay, decisive: int) -> list[float]:
     """Return the weight of the servers' start, and of each action, given the number of the
     ``decisive`` action.
 

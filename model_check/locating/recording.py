@@ -25,7 +25,7 @@ from model_check.findings.consequence import CASCADING_VIOLATIONS, risks_no_data
 from model_check.kernel.monitor import TOTALITY
 from model_check.simulator.guided.search import GuidedSearch
 from model_check.simulator.run import Run
-from model_check.simulator.servers import Stepped
+from model_check.simulator.servers import MessageT, Servers, Stepped
 from model_check.stepped.protocol.observed import AdapterEvent, AdapterReplay, ObservedState
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.protocol.schedule import local_event
@@ -33,6 +33,7 @@ from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.setup import AdapterSetup
 from model_check.support.deadline import Deadline, OutOfTime
 from raft_ref import NodeId
+from spec.monitor.run import RuleViolation
 from spec.rules import RULES_BY_ID
 
 PASSING_STEPS = 800
@@ -101,28 +102,41 @@ class PassingSpectra(NamedTuple):
     """The steps that break only a rule which safety does not need. Such a bug may show whenever its
     function runs, which must not make that function look rare in the search for another bug."""
 
+    def compared_with(self, breach: RuleViolation | None) -> list[StepSpectrum]:
+        """Return the steps that count as passing for a finding with this ``breach`` of a rule. For
+        a safety bug, those include the `harmless` steps."""
+        is_unsafe = breach is not None and not breach.rule.serves_liveness
+        return self.steps + self.harmless if is_unsafe else self.steps
 
-class _PassingSearch(GuidedSearch[AdapterMessage]):
+
+class PassingSearch(GuidedSearch[MessageT]):
     """A search that takes random runs, and discards the spectrum of each violating step."""
 
-    def __init__(self, servers: _ProbedServers, deadline: Deadline) -> None:
+    def __init__(
+        self, servers: Servers[MessageT], spectra: list[StepSpectrum], deadline: Deadline
+    ) -> None:
+        """The ``servers`` append the spectrum of each step to ``spectra``."""
         super().__init__(servers, "passing steps", deadline.check)
-        self._probed = servers
-        self.harmless: list[StepSpectrum] = []
+        self._spectra = spectra
+        self._harmless: list[StepSpectrum] = []
+
+    def passing(self) -> PassingSpectra:
+        """Return the spectra of the steps so far."""
+        return PassingSpectra(self._spectra, self._harmless)
 
     def take_runs(self, steps: int) -> None:
         """Take ``steps`` steps. Stop early once the cost of crashes and hangs, which ``waste``
         counts in steps, exceeds `PASSING_STEPS`."""
         for _ in self._runs(steps):
-            if self._probed.waste > PASSING_STEPS:
+            if self._servers.waste > PASSING_STEPS:
                 return
 
-    def _goes_on_after(self, run: Run[AdapterMessage]) -> bool:
+    def _goes_on_after(self, run: Run[MessageT]) -> bool:
         """Go on, unless the cluster is damaged. If a second, harmless bug ended every run early,
         all code after it would look as rare as the bug that is sought."""
-        spectrum = self._probed.spectra.pop()
+        spectrum = self._spectra.pop()
         if run.violated in RULES_BY_ID and risks_no_data(run.violated):
-            self.harmless.append(spectrum)
+            self._harmless.append(spectrum)
         # After a crash, or a violation such as two leaders, even correct code goes wrong.
         if run.violated in (TOTALITY, *CASCADING_VIOLATIONS):
             return False
@@ -176,10 +190,10 @@ def passing_spectra(
     is_brief |= setup.adapter.runs_test_class
     with _probed(setup, table, shared) as servers:
         deadline = Deadline(seconds)
-        search = _PassingSearch(servers, deadline)
+        search = PassingSearch(servers, servers.spectra, deadline)
         try:
             search.take_runs(FEW_PASSING_STEPS if is_brief else PASSING_STEPS)
         except OutOfTime:
             if deadline.left != 0:  # the whole check's time is up
                 raise
-        return PassingSpectra(servers.spectra, search.harmless)
+        return search.passing()

@@ -25,7 +25,7 @@ from model_check.building.errors import TargetError
 from model_check.kernel.actions import Deliver
 from model_check.kernel.monitor import TOTALITY
 from model_check.locating.locator import MOST_FUNCTIONS, Evidence, Locator
-from model_check.locating.ranking import WeightedRun, step_weights
+from model_check.locating.ranking import ClusterReplay, WeightedRun, step_weights
 from model_check.locating.recording import PassingSpectra, RunSpectra, passing_spectra, run_spectra
 from model_check.locating.slicing import ProbedStep, Slice, Span, windows
 from model_check.locating.topics import INSTALLS, TAKES, Effect, topic_of
@@ -105,14 +105,11 @@ class SteppedRecorder:
     ) -> Evidence:
         assert run.violation is not None
         has_crashed = run.violation.property == TOTALITY
-        # In the search for a safety bug, steps that break only a harmless rule count as passing.
-        is_unsafe = breach is not None and not breach.rule.serves_liveness
-        passing = self._passing.steps + self._passing.harmless if is_unsafe else self._passing.steps
         return Evidence(
             cause=cause,
             crash=f"{spectra.printed}\n{run.violation.explanation}" if has_crashed else "",
-            run=_weighted_run(run, breach, spectra.steps),
-            passing=tuple(passing),
+            run=weighted_run(run, breach, spectra.steps),
+            passing=tuple(self._passing.compared_with(breach)),
             diverges_at=self._divergence(self._setup_of(run), run),
         )
 
@@ -153,8 +150,8 @@ class SteppedRecorder:
         return None
 
 
-def _weighted_run(
-    run: AdapterReplay, breach: RuleViolation | None, spectra: list[frozenset[int]]
+def weighted_run(
+    run: ClusterReplay, breach: RuleViolation | None, spectra: list[frozenset[int]]
 ) -> WeightedRun:
     """Return the ``spectra`` of ``run``, weighted by their distance from the *decisive* step: that
     of the ``breach``, or else the last."""
@@ -179,7 +176,7 @@ def _weighted_run(
     )
 
 
-def _effects_of_snapshots(run: AdapterReplay, server: int | None, until: int) -> Iterator[Effect]:
+def _effects_of_snapshots(run: ClusterReplay, server: int | None, until: int) -> Iterator[Effect]:
     """Yield what to look for if ``server`` may have got or made a wrong snapshot, the latest first.
     Such a snapshot explains more than the topic of the broken rule."""
     assert run.violation is not None
@@ -187,7 +184,9 @@ def _effects_of_snapshots(run: AdapterReplay, server: int | None, until: int) ->
         if moment.node != server or not (moment.before and moment.outcome):
             continue
         new_log = moment.outcome.state.log
-        if isinstance(moment.action, Deliver) and "Snapshot" in moment.action.message.kind:
+        message = moment.action.message if isinstance(moment.action, Deliver) else None
+        # An adapter names the kind of a message. For a core, the class does.
+        if "Snapshot" in getattr(message, "kind", type(message).__name__):
             if run.violation.property == "StateMachineOrder":
                 yield INSTALLS
         else:

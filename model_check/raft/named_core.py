@@ -43,6 +43,11 @@ class NamedCore(NamedTuple):
         return self.core is not None or ":" in (self.mutant or "")
 
     @property
+    def is_catalogued(self) -> bool:
+        """Whether it is a mutant of the catalogue, without any code of the user's."""
+        return not (self.is_reference or self.is_own)
+
+    @property
     def arguments(self) -> list[str]:
         """The words that name it on a command line."""
         return [f"--{key}={name}" for key, name in self.settings.items()]

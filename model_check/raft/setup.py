@@ -16,24 +16,29 @@ needs a row in `model_check.kernel.means`. To add a network:
 
 from __future__ import annotations
 
-from dataclasses import asdict, dataclass, replace
+from dataclasses import asdict, dataclass, fields, replace
+from functools import partial
 from typing import Literal, TypeAlias, cast, get_args
 
 from model_check.kernel.network import Fifo, Once, Replayable
 from model_check.kernel.option import check_least, option, options_of
 from model_check.raft.age import ClusterAge
 from model_check.raft.bounds import Bounds
+from model_check.raft.checked_step import checked_step
 from model_check.raft.disk import disk_system
 from model_check.raft.identity import code_identity
 from model_check.raft.monitored import monitored_system, rule_properties
 from model_check.raft.named_core import NamedCore
-from model_check.raft.system import RaftNetwork, RaftNode, RaftSystem
+from model_check.raft.system import RaftNetwork, RaftNode, RaftSystem, StepFunction
+from raft_ref import Config, Event, NodeState, Transition
+from raft_ref import node as reference
 from raft_ref.features import all_events_of
 from spec.monitor.profiles import PAPER, Profile, profile_named, with_defaults
 from spec.properties import PROPERTY_NAMES, RUN_PROPERTIES, WITHOUT_REDIRECTS, properties_of
 from spec.properties.key_value.history import ANSWERS, ORDER, READS
 from spec.properties.key_value.properties import store_properties
 from spec.property_forms import Property
+from spec.rules import RULES_BY_ID
 
 NetworkName: TypeAlias = Literal["replayable", "once", "fifo"]
 
@@ -178,20 +183,27 @@ class Setup:
 
     def node(self) -> RaftNode:
         """The servers, without disks and monitors."""
-        node = RaftNode(self.bounds)
-        # Imported here, so that a check of the reference core loads no mutant.
-        if self.core is not None:
-            from model_check.raft.own_core import core_named
-
-            node = RaftNode(self.bounds, core_named(self.core))
+        step = self._own_step()
+        has_rules = self.rules and not self.ignored.issuperset(RULES_BY_ID)
+        node = RaftNode(self.bounds, step and partial(checked_step, step, has_rules=has_rules))
         if self.mutant is not None:
             from model_check.raft.mutants.node import MutantNode
             from model_check.raft.own_core import mutant_named
 
-            node = MutantNode(self.bounds, mutant_named(self.mutant))
+            own = node.core if step else None
+            node = MutantNode(self.bounds, mutant_named(self.mutant), own)
         node.any_events = self.any_events
         node.age = self.age
         return node
+
+    def _own_step(self) -> StepFunction | None:
+        """The step function, if it runs code of the user's."""
+        if self.core is not None:
+            # Imported here, so that a check of the reference core loads no mutant.
+            from model_check.raft.own_core import core_named
+
+            return core_named(self.core)
+        return _reference_step if self.named_core.is_own else None
 
     def identity(self) -> dict[str, object]:
         """All that must be the same to resume a check: see `Checkpoints.subject`."""
@@ -211,3 +223,25 @@ class Setup:
         if self.network == "fifo":
             named |= {"max_in_flight": self.max_in_flight, "loss": self.loss}
         return named
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class StepSetup(Setup):
+    """A setup that holds the step function itself, instead of its name."""
+
+    step: StepFunction
+
+    @classmethod
+    def like(cls, setup: Setup, step: StepFunction) -> StepSetup:
+        """Return ``setup`` with ``step`` in place of its core or mutant."""
+        given = {each.name: getattr(setup, each.name) for each in fields(Setup)}
+        del given["core"], given["mutant"]
+        return cls(**given, step=step)
+
+    def _own_step(self) -> StepFunction:
+        return self.step
+
+
+def _reference_step(config: Config, state: NodeState, event: Event) -> Transition:
+    """The step of the reference core, as the mutant that is in force has changed it."""
+    return reference.step(config, state, event)

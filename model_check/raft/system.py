@@ -191,6 +191,11 @@ class RaftNode(Node[NodeState, Event, Output, Message]):
     def count(self) -> int:
         return self.bounds.servers
 
+    @property
+    def core(self) -> StepFunction:
+        """The step function. It is looked up anew each time, since a mutant may replace it."""
+        return self._own_core or core.step
+
     def initial(self, node: NodeId) -> NodeState:
         return aged(NodeState().with_log(self.bounds.initial_log), self.age)
 
@@ -209,9 +214,7 @@ class RaftNode(Node[NodeState, Event, Output, Message]):
         return super().allows(node, state, event)
 
     def step(self, node: NodeId, state: NodeState, event: Event) -> RaftOutcome:
-        # Looked up anew each time, since a mutant may replace it.
-        step = self._own_core or core.step
-        transition = step(self._configs[node], state, event)
+        transition = self.core(self._configs[node], state, event)
         state = transition.state
         outputs = transition.outputs
         log = state.persistent.log

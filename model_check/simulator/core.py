@@ -14,6 +14,7 @@ from random import Random
 from typing import Any, NamedTuple, cast
 
 from model_check.kernel.actions import Action
+from model_check.kernel.contracts import ContractError
 from model_check.kernel.monitor import TOTALITY
 from model_check.kernel.network import Fifo
 from model_check.raft.age import ClusterAge
@@ -204,6 +205,8 @@ class CoreServers(Servers[Message]):
                 message.source == node and 1 <= message.destination <= self._count
                 for message in outcome.messages
             )
+        except ContractError:  # the core cannot be checked, which is no bug
+            raise
         except Exception:  # replaying the run reports the exception
             return Stepped(Step(node, state, event, state, ()), (), TOTALITY)
         step = cast(MonitoredStep, Step(node, state, event, outcome.state, outcome.outputs))

@@ -2,6 +2,7 @@
 
 The tests of `model_check.step_machine` and `model_check.adapter_machine` generate long random runs
 of a cluster. The message names the violated property or rule, and lists a shortened run to it.
+It ends with the places in the source at which to look.
 """
 
 from __future__ import annotations
@@ -12,7 +13,13 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from hashlib import sha256
 from typing import Any
 
+from model_check.findings.crashes import without_traceback
+from model_check.findings.location import CodePlace
 from model_check.findings.promises import violation_details
+from model_check.locating.core_evidence import location_of_run, with_traceback
+from model_check.raft.check import RaftReplay
+from model_check.raft.setup import Setup
+from model_check.simulator.consequences.dependence import blamed_in_core
 from model_check.simulator.run import Run
 from model_check.simulator.shorten import shortened
 from model_check.stepped.describe import AnyMoment, AnyReplay, describe_action
@@ -58,9 +65,23 @@ def replay_advice(setup: AdapterSetup, run: AdapterReplay) -> Iterator[str]:
     if setup.adapter.runs_test_class:
         report = json.loads(run_command("conform", "replay", "--json=-", *words).stdout or "{}")
         for location in report.get("locations", ())[:1]:
-            for place in location["functions"]:
-                yield "look at: {file}:{line} in {name}".format_map(place)
+            yield from (_look_at(CodePlace(**place)) for place in location["functions"])
     yield f"replay: raft-ref conform replay {shlex.join(words)}"
+
+
+def source_advice(setup: Setup, run: RaftReplay) -> Iterator[str]:
+    """Yield the traceback if a step function has raised, and the suspicious functions."""
+    run = with_traceback(setup, run)
+    assert run.violation is not None
+    explanation = run.violation.explanation
+    yield from explanation.removeprefix(without_traceback(explanation)).strip().splitlines()
+    location = location_of_run(setup, run, blamed_in_core(setup, run).breach)
+    yield from map(_look_at, location.functions)
+
+
+def _look_at(place: CodePlace) -> str:
+    reason = f", which {place.reason}" if place.reason else ""
+    return f"look at: {place.file}:{place.line} in {place.name}{reason}"
 
 
 def _lines(run: Run[Any], replay: AnyReplay) -> Iterator[str]:

@@ -8,11 +8,10 @@ at all (`_try_out`).
 
 from __future__ import annotations
 
-import traceback
 from abc import ABC, abstractmethod
 from collections.abc import Collection, Iterable
 from contextlib import closing
-from dataclasses import dataclass, fields, replace
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any
 
 from hypothesis import Phase, currently_in_test_context, settings
@@ -23,14 +22,13 @@ from model_check.kernel.contracts import ContractError
 from model_check.kernel.counterexample import replay
 from model_check.kernel.node import ExternalFailure
 from model_check.raft.bounds import Bounds
-from model_check.raft.setup import Setup
-from model_check.raft.system import RaftNode, StepFunction
+from model_check.raft.setup import Setup, StepSetup
+from model_check.raft.system import StepFunction
 from model_check.simulator.core import CoreServers, Swarm
 from model_check.simulator.run import Run
 from model_check.simulator.servers import Servers
 from model_check.stateful.cluster import CheckedCluster, Source
 from model_check.stateful.rules import RaftMachine
-from raft_ref import Config, Event, Message, NodeState, Transition
 from raft_ref.features import EXCLUSIVE
 from spec.monitor.fallbacks import fallbacks_for
 from spec.monitor.profiles import profile_named
@@ -159,39 +157,6 @@ def require_some(setup: Setup, features: frozenset[str], lacking: Collection[str
         )
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class _StepSetup(Setup):
-    """A setup that holds the step function itself, instead of its name."""
-
-    step: StepFunction
-
-    def node(self) -> RaftNode:
-        node = RaftNode(self.bounds, self._checked_step)
-        node.any_events = self.any_events
-        return node
-
-    def _checked_step(self, config: Config, state: NodeState, event: Event) -> Transition:
-        try:
-            result: object = self.step(config, state, event)
-        except Exception as error:
-            last = traceback.extract_tb(error.__traceback__)[-1]
-            where = f"in {last.name} ({last.filename}:{last.lineno})"
-            raise StepError(f"{error!r} {where}") from error
-        if not isinstance(result, Transition) or not isinstance(result.state, NodeState):
-            raise StepError(
-                f"step must return a raft_ref.Transition of a NodeState, not {result!r}"
-            )
-        for output in result.outputs:
-            if isinstance(output, Message):
-                name = type(output).__name__
-                raise StepError(f"step must put out Send({name}(...)), not the message itself")
-        return result
-
-
-class StepError(Exception):
-    """The user's step function has failed. The message says where."""
-
-
 @dataclass
 class OfStep(ClusterSource):
     """A step function; if it is None, the core or mutant of ``setup``."""
@@ -206,8 +171,7 @@ class OfStep(ClusterSource):
         profile_named(self.setup.profile).require(every)
         require_some(self.setup, every)
         if self.step is not None:
-            given = {each.name: getattr(self.setup, each.name) for each in fields(Setup)}
-            self.setup = _StepSetup(**given, step=self.step)
+            self.setup = StepSetup.like(self.setup, self.step)
 
     def _servers(self, setup: Setup, features: frozenset[str]) -> CoreServers:
         # Of two drawn features that exclude each other, the first stays.
@@ -215,9 +179,7 @@ class OfStep(ClusterSource):
         return CoreServers(setup, Swarm(features=on, required=self.required), on)
 
     def _repeated(self, run: Run[Any]) -> AnyReplay:
-        # In a shortened run, something else may be violated first.
-        others = frozenset({*PROPERTY_NAMES, *RULES_BY_ID} - {run.violated})
-        system = replace(run.servers.setup, ignored=others).system()
+        system = _only_for_violation(run).system()
         repeated = replay(system, [each.action for each in run.moves])
         if repeated.violation is None or repeated.violation.property != run.violated:
             raise ContractError(
@@ -226,5 +188,17 @@ class OfStep(ClusterSource):
             )
         return repeated
 
+    def _advice(self, run: Run[Any], replay: Any) -> Iterable[str]:
+        from model_check.stateful.failure import source_advice  # as in `_failure`
+
+        return source_advice(_only_for_violation(run), replay)
+
     def _check_observed(self, cluster: CheckedCluster) -> None:
         """Do nothing: all of a step function's state is observable."""
+
+
+def _only_for_violation(run: Run[Any]) -> Setup:
+    """The setup that checks only what ``run`` violates. In a shortened run, something else may be
+    violated first."""
+    others = frozenset({*PROPERTY_NAMES, *RULES_BY_ID} - {run.violated})
+    return replace(run.servers.setup, ignored=others)

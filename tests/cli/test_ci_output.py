@@ -110,7 +110,9 @@ def test_a_broken_core_is_an_annotation_with_the_run(command, own_core, capsys):
     write_core(own_core, is_broken=True)
     assert run([*command.split(), "--core", f"{own_core}:step", "--github", "--json", "-"]) == 1
     out, err = capsys.readouterr()
-    (line,) = annotations(err)
+    line, *places = annotations(err)
+    assert places
+    assert all(each.startswith("::warning ") and "mine.py,line=" in each for each in places)
     assert line.startswith("::error title=raft-ref violated::")
     assert " restarts" in line.split("%0A")[-2]
     assert annotations(out) == []

@@ -50,8 +50,8 @@ from raft_ref import (
 )
 from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import KINDS_BY_TYPE
-from tests.stateful.test_machines import started
 from tests.support.conversations import setup_of
+from tests.support.machines import started
 from tests.support.simulated_servers import core
 
 FEATURES = ALL_FEATURES - {"read_index"}

@@ -17,7 +17,7 @@ from model_check.kernel.contracts import ContractError
 from model_check.stepped.protocol.process import AdapterFailed
 from raft_ref import ClientRequest, NodeState, Restart, Transition
 from spec.properties import FIGURE_3
-from tests.support.machines import mutant_machine, run, toy_machine
+from tests.support.machines import mutant_machine, run, started, toy_machine
 from tests.support.paths import SUPPORT
 from tests.support.sizes import sized
 
@@ -26,12 +26,6 @@ def forgetful(config, state, event):
     if isinstance(event, Restart):
         return Transition(NodeState())
     return raft_ref.step(config, state, event)
-
-
-def started(machine, servers=3, features=()):
-    state = machine()
-    state.start(servers=servers, spare=0, batch=1, features=features)
-    return state
 
 
 def actions_in(error: BaseException) -> list[str]:
@@ -171,9 +165,7 @@ def test_an_exception_is_shown_with_its_place() -> None:
     def divides(config, state, event):
         return 1 / state.current_term
 
-    place = (
-        r"1 action crashes a server: .*ZeroDivisionError.* in divides \(.*test_machines.py:\d+\)"
-    )
+    place = r'(?s)1 action crashes a server: ZeroDivisionError.*machines.py", line \d+, in divides'
     with pytest.raises(AssertionError, match=place):
         run(step_machine(divides))
     with pytest.raises(AssertionError, match=r"must return a raft_ref\.Transition .*, not None"):

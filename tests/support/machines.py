@@ -56,3 +56,9 @@ def run(
     )
     run_state_machine_as_test(seed(0)(Counting), settings=chosen)
     return reached
+
+
+def started(machine, servers=3, features=()):
+    state = machine()
+    state.start(servers=servers, spare=0, batch=1, features=features)
+    return state

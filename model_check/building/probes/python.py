@@ -48,18 +48,24 @@ class PythonTracer:
     def watch(self, names: Mapping[Path, str]) -> ProbeTable:
         """Make the `command` record these files, and return their table under these names."""
         sources = {name: path.read_text("utf-8", "replace") for path, name in sorted(names.items())}
-        probes = list[SourceProbe]()
-        by_line = dict[str, list[int]]()
-        for name, text in sources.items():
-            by_line[name] = numbers = [len(probes)] * (text.count("\n") + 2)
-            probes.append(SourceProbe(name, 0, 0))  # tells that the file is loaded
-            for probe in python_probes(name, text):
-                for line in range(probe.line, probe.last_line + 1):
-                    numbers[line] = len(probes)
-                probes.append(probe)
+        table, by_line = numbered_probes(sources)
         by_path = {str(path): by_line[name] for path, name in names.items()}
         (self._folder / "lines.json").write_text(json.dumps(by_path), "utf-8")
-        return ProbeTable(sources, probes)
+        return table
+
+
+def numbered_probes(sources: Mapping[str, str]) -> tuple[ProbeTable, dict[str, list[int]]]:
+    """Return the table of these files, and for each the number of the probe at each line."""
+    probes = list[SourceProbe]()
+    by_line = dict[str, list[int]]()
+    for name, text in sources.items():
+        by_line[name] = numbers = [len(probes)] * (text.count("\n") + 2)
+        probes.append(SourceProbe(name, 0, 0))  # tells that the file is loaded
+        for probe in python_probes(name, text):
+            for line in range(probe.line, probe.last_line + 1):
+                numbers[line] = len(probes)
+            probes.append(probe)
+    return ProbeTable(sources, probes), by_line
 
 
 def python_probes(file: str, text: str) -> Iterator[SourceProbe]:

@@ -1,7 +1,5 @@
 """Words for what a check knows of the target's source: the places at which to look for a cause, the
 known bugs that it matches, and the changed lines that no run has reached.
-
-The *suspects* of a cause are the functions that its run executes, and passing runs seldom do.
 """
 
 from __future__ import annotations
@@ -13,57 +11,27 @@ from typing import Any
 
 from model_check.building.target import Target
 from model_check.conform.outcome import CheckOutcome
+from model_check.explain.locations import with_location
 from model_check.explain.notes import Note
 from model_check.findings.grouping import ViolationGroup
 from model_check.findings.known import known_text
 from model_check.findings.location import CauseLocation
-from model_check.output.answer import Cause, Row, SourceLine
+from model_check.output.answer import Cause, Row
 from model_check.output.rows import count
 from raft_ref.support.text import listed
 
 
 def located_cause(cause: Cause, group: ViolationGroup[Any], target: Target) -> Cause:
     """Return ``cause`` with all that the check has learnt about its ``group`` after the search."""
-    worst = cause.worst
     location = group.location or CauseLocation(cause=group.number)
-    places = *location.stack, *location.functions
-    paths = dict.fromkeys(f"{place.file}:{place.line}" for place in places if "/" in place.file)
-    summary = worst.summary or worst.title
-    # A further cause is shown by its summary alone. A crash has its place there already.
-    if group.number > 1 and location.functions and not (group.known or location.stack):
-        summary += f"; look at {location.functions[0].brief}"
-    worst = replace(
-        worst,
-        summary=summary,
-        rows=[*worst.rows, *_location_rows(location), ("new", group.why_new)],
-        details=[*worst.details, ("paths", ", ".join(paths))],
-    )
-    return Cause(
+    cause = with_location(replace(cause, known=_known_remark(group), fails=group.fails), location)
+    worst = replace(cause.worst, rows=[*cause.worst.rows, ("new", group.why_new)])
+    return replace(
+        cause,
         findings=[worst, *cause.findings[1:]],
-        known=_known_remark(group),
-        fails=group.fails,
         # A release has no files in the user's repository.
-        location=[*_source_lines(location)] if target.is_editable else (),
+        location=cause.location if target.is_editable else (),
     )
-
-
-def _location_rows(location: CauseLocation) -> Iterator[Row]:
-    yield "stack", " < ".join(place.brief for place in location.stack)
-    separator = "; " if any(place.reason for place in location.functions) else ", "
-    yield "look at", separator.join(place.brief for place in location.functions)
-    if location.diverges_at:
-        yield "base", f"first acts differently at action {location.diverges_at}"
-
-
-def _source_lines(location: CauseLocation) -> Iterator[SourceLine]:
-    """Yield the line of a crash, and that of each suspect. If some of the suspects were changed,
-    the others are left out."""
-    for place in location.stack[:1]:
-        yield SourceLine(place.file, place.line, f"{place.name} fails here")
-    suspects = [place for place in location.functions if place.changed] or location.functions
-    for rank, place in enumerate(suspects, start=1):
-        remark = place.reason or f"is suspect {rank} of {len(suspects)}"
-        yield SourceLine(place.file, place.line, f"{place.name} {remark}")
 
 
 def _known_remark(group: ViolationGroup[Any]) -> str:

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
-from model_check.core_check.answer import core_finding, explain_run
+from model_check.core_check.answer import core_finding, explain_run, located
 from model_check.explain.advice import advice_after_stop
 from model_check.explain.allowed import allowed_by_rule, allowed_caveat
 from model_check.explain.bounds import NETWORK_FAULTS, describe_bounds
@@ -87,14 +87,16 @@ def _cause(
 ) -> Cause:
     """Return the findings of ``group``, each with the report that replays it."""
     findings = []
-    for place, found in enumerate(group.findings, start=1):
+    runs = [_explained(result, group, found) for found in group.findings]
+    for place, (found, explained) in enumerate(zip(group.findings, runs, strict=True), start=1):
         file = f"{group.number}.json" if place == 1 else f"{group.number}.{place}.json"
-        finding = core_finding(found.counterexample, _explained(result, group, found), file)
+        finding = core_finding(found.counterexample, explained, file)
         details = [*finding.details, ("bounds", describe_bounds(found.counterexample.setup))]
         if place == 1:
             details.append(consequence_row(group))
         findings.append(replace(finding, details=details))
-    return Cause(findings=findings, fails=group.fails)
+    cause = Cause(findings=findings, fails=group.fails)
+    return located(cause, group.worst.counterexample.setup, runs[0], group.number)
 
 
 def _explained(

@@ -34,6 +34,8 @@ None of the rest is trusted for a proof:
   as `wishes` can make them; `history` leads a new server there; and `replay` runs the real step
   under the real monitor, with `monitor_methods`. Where that fails, `random_runs` tries small
   clusters of `monitored_servers`, and `backlogs` a disk that stalls.
+- `locations` names the lines behind a failed goal, and `wrong_fields` the field that breaks the
+  local invariant.
 - `paths` lists every path of the cases in `path_questions`, `witnesses` finds inputs that take it,
   and `vectors` writes these as test vectors.
 - `answer` and `paths_answer` give the results in words, with the `source_lines` that they quote,

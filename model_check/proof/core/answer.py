@@ -13,21 +13,19 @@ from dataclasses import replace
 from shlex import quote
 
 from model_check.explain.advice import advice_after_stop
+from model_check.explain.crashes import crash_line, crash_rows
+from model_check.explain.locations import location_rows, with_location
 from model_check.explain.severity import risk_of, rule_row
 from model_check.explain.statements import statement_of
 from model_check.findings.severity import severity_of
 from model_check.output.answer import Answer, Cause, Finding, Replay, Row, RunStep, Section
 from model_check.output.rows import count
 from model_check.proof.core.case_proofs import OpenGoal
+from model_check.proof.core.goals import TYPES
+from model_check.proof.core.locations import location_of_breach, location_of_goal
 from model_check.proof.core.prove import CoreProof
 from model_check.proof.core.replay import RuleBreach, as_python
-from model_check.proof.core.scope import (
-    PROVED_FEATURES,
-    READS,
-    assumptions_for,
-    free_settings,
-    has_changes,
-)
+from model_check.proof.core.scope import PROVED_FEATURES, READS, free_settings, has_changes
 from model_check.proof.core.scripts import script_text
 from model_check.proof.core.source_lines import path_lines, place_of, text_of
 from model_check.proof.core.subject import ProofSubject
@@ -64,9 +62,10 @@ def core_answer(proof: CoreProof, progress: str = "") -> Answer:
     )
     if proof.breach is not None:
         title = f"the lines that {proof.subject.title} runs on the last event:"
+        cause = Cause(findings=[_finding(proof, proof.breach)])
         return replace(
             answer,
-            causes=[Cause(findings=[_finding(proof, proof.breach)])],
+            causes=[with_location(cause, location_of_breach(proof.subject, proof.breach))],
             advice=_breach_advice(proof, proof.breach),
             sections=[Section(title=title, lines=[*path_lines(proof.breach)])],
         )
@@ -123,8 +122,7 @@ def _work_rows(proof: CoreProof) -> Iterator[Row]:
 
 def _limits(proof: CoreProof, *, has_progress: bool) -> Iterator[Row]:
     """Yield what the proof assumes, and what it leaves out."""
-    assumptions = assumptions_for(proof.features, is_asynchronous=proof.is_asynchronous)
-    yield from (("assumed", assumption.title) for assumption in assumptions)
+    yield from (("assumed", assumption.title) for assumption in proof.assumptions)
     if not has_progress:
         yield "not proved", "liveness"
     if proof.features:
@@ -151,8 +149,7 @@ def _scope_rows(proof: CoreProof) -> Iterator[Row]:
     yield "features", switched if proved else "none: Figure 2"
     reads = "" if proof.features.isdisjoint(READS) else "; reads are linearizable"
     yield "clients", _OF_CLIENTS + reads
-    assumptions = assumptions_for(proof.features, is_asynchronous=proof.is_asynchronous)
-    yield from (("assumption", assumption.statement) for assumption in assumptions)
+    yield from (("assumption", assumption.statement) for assumption in proof.assumptions)
 
 
 # --- a run breaks a rule -------------------------------------------------------------------------
@@ -169,13 +166,14 @@ def _finding(proof: CoreProof, breach: RuleBreach) -> Finding:
     return Finding(
         violates=rule or "",
         severity=severity_of([rule]) if rule else "CRASH",
-        title=risk_of([rule]) if rule else breach.diagnosis,
+        title=risk_of([rule]) if rule else crash_line(breach.failure),
         rows=[
             rule_row(rule or ""),
             ("quorums", proof.quorums or ""),
             ("server", as_python(breach.config)),
             ("members", "" if breach.members is None else f"at first {as_python(breach.members)}"),
             ("disk", "asynchronous, by raft_ref.disk" if breach.disk == "async" else ""),
+            *(crash_rows(breach.failure) if breach.traceback else ()),
         ],
         details=[
             ("state", f"before the last event: {as_python(breach.state, MOST_ELEMENTS)}"),
@@ -198,7 +196,7 @@ def _breach_advice(proof: CoreProof, breach: RuleBreach) -> str:
 def _with_open_goals(answer: Answer, proof: CoreProof) -> Answer:
     """Return ``answer`` with the first open goal explained, and the others named."""
     goals = _open_goals(proof)
-    explanation = [*_goal_rows(*goals[0])] if goals else []
+    explanation = [*_goal_rows(*goals[0]), *_suspect_rows(proof, goals[0][1])] if goals else []
     if proof.refusal:
         line = proof.refusal.line
         refused = "refused", f"{place_of(line)}: {proof.refusal.what}"
@@ -274,6 +272,8 @@ def _open_row(case: str, goal: OpenGoal) -> Row:
         "comparison": "that the prover has read the code right: Python gives another result",
         "rule": f"that {goal.name} is obeyed",
     }
+    if goal.name == TYPES:
+        texts["invariant"] = "that the result has only values which the proof models"
     label = "refused" if goal.kind == "subset" else "not proved"
     return label, f"{where}{texts[goal.kind]} ({case})"
 
@@ -282,6 +282,7 @@ def _goal_rows(case: str, goal: OpenGoal) -> Iterator[Row]:
     """A goal that was not proved in words, with the step for which the solver says it fails."""
     yield _open_row(case, goal)
     yield "", text_of(goal.line) if goal.line else ""
+    yield "field", goal.field
     yield "rule", statement_of(goal.name) if goal.name in RULES_BY_ID else ""
     if goal.example and goal.kind != "subset":
         config, state, event = goal.example
@@ -296,6 +297,12 @@ def _goal_rows(case: str, goal: OpenGoal) -> Iterator[Row]:
                 "reachable",
                 "not known: the code is wrong, or the local invariant allows too much",
             )
+
+
+def _suspect_rows(proof: CoreProof, goal: OpenGoal) -> Iterator[Row]:
+    """Yield the places to look at for an open goal that has no line of its own."""
+    if goal.example and goal.line is None and goal.kind != "comparison":
+        yield from location_rows(location_of_goal(proof.subject, goal.name, goal.example))
 
 
 def _example_rows(goal: OpenGoal) -> Iterator[Row]:

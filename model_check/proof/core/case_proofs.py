@@ -31,6 +31,7 @@ from model_check.proof.core.replay import RuleBreach
 from model_check.proof.core.scope import FURTHER_READS, ProofCase, has_changes
 from model_check.proof.core.side_cases import SideCase, contract_case
 from model_check.proof.core.subject import FIGURE_2, ProofSubject
+from model_check.proof.core.wrong_fields import wrong_field
 from model_check.proof.interpreter.machine import SourceLine
 from model_check.proof.interpreter.terms import ZERO, Sym
 from model_check.proof.solvers import SolverName, missing
@@ -50,6 +51,8 @@ class OpenGoal:
     line: SourceLine | None
     solver: SolverName
     example: StepInputs | None = None
+    field: str = ""
+    """The field by which the step on `example` breaks the local invariant, with its value."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -121,6 +124,7 @@ def prove_case(
             queries = GoalQueries(solver, seed, step.config.id, persists=_is_large(case))
             open_goals, breach = _settled(subject, goals, queries, every)
             count += queries.count
+    open_goals = [_with_field(subject, case, each) for each in open_goals]
     check = CrossCheck(0) if open_goals else _cross_check(subject, step, seed)
     open_goals += _differences(check, solvers[0], is_step=True)
     asked = sum(not is_trivial(each) for each in every)
@@ -138,6 +142,14 @@ def prove_case(
         bool(case.stage),
         check.compared,
     )
+
+
+def _with_field(subject: ProofSubject, case: ProofCase, goal: OpenGoal) -> OpenGoal:
+    """Return an open ``goal`` of the local invariant with the field and the line that break it."""
+    if goal.kind != "invariant" or goal.example is None or goal.field:
+        return goal
+    wrong = wrong_field(subject, case.features, goal.name, goal.example)
+    return replace(goal, field=wrong.text, line=wrong.line) if wrong else goal
 
 
 def _cross_check(subject: ProofSubject, step: InterpretedCase, seed: int) -> CrossCheck:

@@ -19,7 +19,7 @@ from typing import NamedTuple
 from model_check.proof.core.calls import valuation_of
 from model_check.proof.core.contracts import contract_summaries
 from model_check.proof.core.quorums import quorums_of
-from model_check.proof.core.scope import ProofCase
+from model_check.proof.core.scope import ProofCase, features_for
 from model_check.proof.core.shapes import ArbitraryValues, TypeCheck
 from model_check.proof.core.stages import (
     HEAD,
@@ -90,6 +90,8 @@ class InterpretedCase:
     """The state before the whole step, for the head and for every stage."""
     first_event: SymValue = None
     """The event of the whole step, if this is a stage that is given it."""
+    gets_event: Sym = TRUE
+    """Whether the server's features are such that the subject must handle the event."""
 
     @property
     def message(self) -> SymObject | None:
@@ -189,6 +191,7 @@ def interpreted(
     after = ServerView(part(typed, "state"))
     if case.stage in STAGES and STAGES[case.stage].keeps_leader:
         call.promises["this stage leaves a leader in its role"] = is_a(after.role, Leader)
+    needed = None if case.stage in STAGES or subject.gets_all_events else features_for(case.event)
     return InterpretedCase(
         case,
         config,
@@ -207,6 +210,7 @@ def interpreted(
         earlier,
         start if case.stage else None,
         first_event,
+        TRUE if needed is None else config.has(*needed),
     )
 
 

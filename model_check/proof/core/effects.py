@@ -10,6 +10,7 @@ from __future__ import annotations
 import random
 from collections.abc import Iterator
 from dataclasses import MISSING, replace
+from functools import partial
 from typing import Any
 
 from model_check.proof.core.calls import valuation_of
@@ -19,7 +20,7 @@ from model_check.proof.core.shapes import ArbitraryValues
 from model_check.proof.core.subject import ProofSubject
 from model_check.raft.system import StepFunction
 from raft_ref import Config, Event, Leader, MalformedEvent, Members, NodeState, events, schema
-from raft_ref.features import FEATURES
+from raft_ref.features import FEATURES, features_of
 from raft_ref.schema import Shape, fields_of, members_of
 
 MOST_STEPS = 5_000
@@ -65,7 +66,8 @@ def without_effect(subject: ProofSubject, features: frozenset[str]) -> str | Non
         if not valuation_of([view.value], configs[:1]).value(is_accepted):
             return f"the proof has no configuration with {name or 'Figure 2'}"
         with subject.in_force() as step:
-            if name and not any(_differs(step, name, *it) for it in _steps(step, configs)):
+            own = partial(_result, subject, step)
+            if name and not any(_differs(own, name, *it) for it in _steps(own, configs)):
                 return (
                     f"{name} had no effect in {MOST_STEPS:,} random steps: --feature names others"
                 )
@@ -74,12 +76,15 @@ def without_effect(subject: ProofSubject, features: frozenset[str]) -> str | Non
 
 def _differs(step: StepFunction, name: str, config: Config, state: NodeState, event: Event) -> bool:
     without = replace(config, **{name: default_of(Config, name)})
-    return _result(step, config, state, event) != _result(step, without, state, event)
+    return step(config, state, event) != step(without, state, event)
 
 
 def _result(
-    step: StepFunction, config: Config, state: NodeState, event: Event
+    subject: ProofSubject, step: StepFunction, config: Config, state: NodeState, event: Event
 ) -> events.Transition:
+    """The result of ``step``. An event that it refuses, or does not get, changes nothing."""
+    if not subject.gets(type(event), features_of(config)):
+        return events.Transition(state)
     try:
         return step(config, state, event)
     except MalformedEvent:
@@ -102,7 +107,7 @@ def _steps(step: StepFunction, configs: list[Config]) -> Iterator[tuple[Config, 
             server = chance.choice([*states, *leaders * 4])
             event = _some(schema.Record(chance.choice(local)), chance)
         yield (inputs := (configs[server - 1], states[server], event))
-        taken = _result(step, *inputs)
+        taken = step(*inputs)
         states[server] = taken.state
         sent = (each.message for each in taken.outputs if isinstance(each, events.Send))
         network += [events.Receive(each) for each in sent if chance.random() < 0.8]

@@ -96,6 +96,9 @@ from spec.proof.vocabulary import ASSUMPTIONS
 
 GoalKind: TypeAlias = Literal["rule", "invariant", "contract", "exception", "subset", "comparison"]
 
+TYPES = "types"
+"""The part of the local invariant which says that all values are such as `shapes` models."""
+
 _DEFINITIONS = ("discarded-are-kept", "definitions", "first-unwritten")
 """The hypotheses of a step that only define ghost variables, and constants like `first_removed`."""
 _OF_EARLIER_STEPS = ("members-followed-entries", "leader-might-count")
@@ -180,7 +183,7 @@ def initial_goals(features: frozenset[str]) -> list[CoreGoal]:
     evidence = initial_evidence(features, StepTranslation(config, constants({SERVER: config.id})))
     is_new = server.term.equals(0) & ~server.has_voted & is_a(server.role, Follower)
     is_empty = server.last.equals(0) & server.commit.equals(0)
-    parts = {"types": is_typed & is_new & is_empty, **local_invariant(config, server, evidence)}
+    parts = {TYPES: is_typed & is_new & is_empty, **local_invariant(config, server, evidence)}
     return of_config + [CoreGoal("invariant", name, is_config, it) for name, it in parts.items()]
 
 
@@ -193,7 +196,7 @@ class CaseGoals:
         self.step = step
         self.evidence = any_evidence(step.case.features)
         invariant = self._invariant(step.before, self.evidence, is_after=False)
-        self.is_state = conjunction((step.is_input, *invariant.values()))
+        self.is_state = conjunction((step.is_input, step.gets_event, *invariant.values()))
         # The evidence has the fields of a feature only if the case has that feature: "last_request"
         # for follower reads, "expired_round" for leases, "read_is_pending" for any reads.
         self.is_state &= (
@@ -203,9 +206,7 @@ class CaseGoals:
         self.is_event = self._of_event()
         """Whether the event is one that may happen in a cluster."""
         self.is_possible = self.is_state & self.is_event
-        self.of_types = CoreGoal(
-            "invariant", "types", self.is_possible & step.returns, step.is_typed
-        )
+        self.of_types = CoreGoal("invariant", TYPES, self.is_possible & step.returns, step.is_typed)
         """All other goals are about the result as `TypeCheck` gives it."""
 
     def _voters(self, server: ServerView, *, is_after: bool) -> ServerView:

@@ -37,13 +37,17 @@ from model_check.proof.core.module_state import ModuleRefusal, users_modules, va
 from model_check.proof.core.random_runs import RUNS, breach_in_cluster
 from model_check.proof.core.replay import RuleBreach
 from model_check.proof.core.scope import (
+    OWN_EVENTS,
+    Assumption,
     ProofCase,
+    assumptions_for,
     cases_of,
     cases_with_changes,
     has_changes,
     without_changes,
 )
 from model_check.proof.core.side_cases import SideCase, crash_cases, disk_cases, initial_cases
+from model_check.proof.core.stages import STAGES
 from model_check.proof.core.subject import FIGURE_2, ProofSubject
 from model_check.proof.interpreter.values import OutsideSubset
 from model_check.proof.prove import ObligationResult, ProofQuestion, discharge
@@ -95,6 +99,12 @@ class CoreProof:
     def breach(self) -> RuleBreach | None:
         """A run that breaks a rule."""
         return self.random_breach or next((it.breach for it in self.cases if it.breach), None)
+
+    @property
+    def assumptions(self) -> list[Assumption]:
+        """All that the proof assumes of a run."""
+        usual = assumptions_for(self.features, is_asynchronous=self.is_asynchronous)
+        return usual if self.subject.gets_all_events else [*usual, OWN_EVENTS]
 
     @property
     def clusters(self) -> list[ProvedCluster]:
@@ -225,12 +235,13 @@ class _ProofRun:
         features = proof.features
         self._on_progress = on_progress
         self._of_disk = [*(disk_cases if proof.is_asynchronous else crash_cases)(features)]
-        self._with_changes = [*cases_with_changes(features)]
+        self._with_changes = [*filter(self._occurs, cases_with_changes(features))]
         self._on_apply = [each for each in self._with_changes if each.is_on_apply]
         on_append = [each for each in self._with_changes if not each.is_on_apply]
         meet = [SideCase("the quorums", intersection.intersection_goals, features)]
         meet = meet if proof.subject.has_own_quorums else []
-        groups: list[Sequence[AnyCase]] = [[*meet, *cases_of(without_changes(features))]]
+        fixed = filter(self._occurs, cases_of(without_changes(features)))
+        groups: list[Sequence[AnyCase]] = [[*meet, *fixed]]
         # A group that a mutant is about comes first, so that its bug shows soon.
         needed = proof.subject.needed_features
         for group, is_first in (
@@ -247,6 +258,10 @@ class _ProofRun:
         self._contracts: dict[str, CaseResult] = {}
         self.total = len(self._groups)
         self.results: dict[AnyCase, CaseResult] = {}
+
+    def _occurs(self, case: ProofCase) -> bool:
+        """Whether the subject may get the event of ``case``. A stage has none."""
+        return case.stage in STAGES or self.proof.subject.gets(case.event, case.features)
 
     def prove(self) -> None:
         """Settle all cases, unless one decides the verdict."""

@@ -12,12 +12,10 @@ True
 
 from __future__ import annotations
 
-import sys
-from collections.abc import Callable, Iterable
+from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from functools import partial
-from types import FrameType
-from typing import Any, Literal, NamedTuple, TypeAlias, TypeVar
+from typing import Literal, NamedTuple, TypeAlias
 
 from model_check.proof.core.clients import wrong_answer
 from model_check.proof.core.monitor_methods import monitor_methods
@@ -25,6 +23,7 @@ from model_check.proof.core.quorums import quorums_of
 from model_check.proof.core.subject import ProofSubject
 from model_check.proof.interpreter.machine import SourceLine
 from model_check.raft.system import StepFunction
+from model_check.raft.tracing import Lines, TooManyLines, traceback_of, traced
 from raft_ref import (
     Config,
     MalformedEvent,
@@ -53,7 +52,6 @@ from spec.rules import ALL_RULES
 MOST_LINES = 3_000_000
 """The maximum number of source lines that one step may run before it is given up."""
 RunDisk: TypeAlias = Literal["sync", "async"]
-_R = TypeVar("_R")
 _FOR_LIVENESS = frozenset(each.id for each in ALL_RULES if each.serves_liveness)
 
 
@@ -79,6 +77,13 @@ class RuleBreach:
     members: Members | None = None
     """The first members, if the log of the new server names them."""
     disk: RunDisk = "sync"
+    traceback: str = ""
+    """That of the exception, with the frames of the core."""
+
+    @property
+    def failure(self) -> str:
+        """The diagnosis with any traceback, as an adapter in Python reports a crash."""
+        return f"{self.diagnosis}\n{self.traceback}".rstrip()
 
 
 class _TakenStep(NamedTuple):
@@ -132,7 +137,8 @@ class MonitoredServerRun:
         return self.monitor.state
 
     def after(self, event: ServerEvent) -> MonitoredServerRun:
-        """The run with one more event; the same run if that is malformed, or has no write.
+        """The run with one more event; the same run if that is malformed, has no write, or
+        belongs to a feature that the subject may lack.
 
         Raises:
             StepGivenUp: see there.
@@ -140,23 +146,30 @@ class MonitoredServerRun:
         own = self.monitor.disk
         if self.breach or (isinstance(event, WriteCompleted) and not (own and own.writes)):
             return self
+        if not self.subject.gets(type(event), features_of(self.config)):
+            return self
         events = (*self.events, event)
-        lines = dict[tuple[str, int], None]()
+        lines: Lines = {}
 
-        def breached(rule: str | None, why: str, result: Transition | None) -> MonitoredServerRun:
+        def breached(
+            rule: str | None, why: str, result: Transition | None, traceback: str = ""
+        ) -> MonitoredServerRun:
             path = tuple(map(SourceLine._make, lines))
             found = RuleBreach(self.config, events, self.state, result, rule, why, path)
+            found = replace(found, traceback=traceback)
             found = replace(found, members=self.first_members, disk="async" if own else "sync")
             return replace(self, events=events, breach=found)
 
         try:
-            taken, after, left = _traced(self.subject, partial(self._taken, event), lines)
+            with self.subject.in_force() as step:
+                taken, after, left = traced(partial(self.taken, event, step), lines, MOST_LINES)
         except MalformedEvent:
             return self
-        except StepGivenUp:
-            raise
+        except (StepGivenUp, TooManyLines) as error:
+            raise StepGivenUp from error
         except Exception as error:  # whatever the code under test raises
-            return breached(None, f"{type(error).__name__}: {error}".removesuffix(": "), None)
+            why = f"{type(error).__name__}: {error}".removesuffix(": ")
+            return breached(None, why, None, traceback_of(error))
         try:
             seen = (*taken.outputs, *([Released(frozenset(left))] if own else ()))
             with monitor_methods(self._is_own_quorum):
@@ -166,7 +179,8 @@ class MonitoredServerRun:
                 if wrong := wrong_answer(self.state, event, taken):
                     verdicts.append((ClientAnswers().name, wrong))
             addressed = self.addressed.union((each.destination, each.term) for each in left)
-        except (AttributeError, TypeError) as error:
+        # The monitor asserts that each role, output and message is of a class that it knows.
+        except (AssertionError, AttributeError, TypeError) as error:
             raise StepGivenUp from error
         if verdicts:
             return breached(*verdicts[0], taken)
@@ -177,8 +191,8 @@ class MonitoredServerRun:
         quorums = quorums_of(self.subject).values() if self.subject.has_own_quorums else ()
         return any(it.accepts(self.config.id, self.config.servers, some) for it in quorums)
 
-    def _taken(self, event: ServerEvent, step: StepFunction) -> _TakenStep:
-        """The step and the disk, composed as a driver does."""
+    def taken(self, event: ServerEvent, step: StepFunction) -> _TakenStep:
+        """Run ``step`` and the disk as a driver does, without the monitor."""
         state = self.state
         own = self.monitor.disk
         mutant = self.subject.record
@@ -213,33 +227,6 @@ class MonitoredServerRun:
         if not (mutant and mutant.crash_leaves) or isinstance(event, Restart | WriteCompleted):
             return after
         return self.written if before == after else mutant.crash_leaves(event, before, after)
-
-
-def _traced(
-    subject: ProofSubject, run: Callable[[StepFunction], _R], seen: dict[tuple[str, int], None]
-) -> _R:
-    """Run the real step. The files and numbers of the lines that it runs are added to ``seen``.
-
-    Raises:
-        StepGivenUp: if they are too many.
-    """
-    left = MOST_LINES
-
-    def trace(frame: FrameType, kind: str, _: object) -> Any:
-        nonlocal left
-        if kind == "line":
-            seen[frame.f_code.co_filename, frame.f_lineno] = None
-            if (left := left - 1) < 0:
-                raise StepGivenUp
-        return trace
-
-    with subject.in_force() as step:
-        earlier = sys.gettrace()
-        sys.settrace(trace)
-        try:
-            return run(step)
-        finally:
-            sys.settrace(earlier)
 
 
 def first_breach(

@@ -14,7 +14,7 @@ from model_check.proof.core.path_questions import PathCover, PathPart
 from model_check.proof.core.paths import CasePaths
 from model_check.proof.core.prove import CoreProof, CoreVerdict
 from model_check.proof.core.replay import RuleBreach, RunDisk, as_python
-from model_check.proof.core.scope import PROVED_FEATURES, assumptions_for
+from model_check.proof.core.scope import PROVED_FEATURES
 from model_check.proof.interpreter.machine import SourceLine
 from model_check.proof.prove import ObligationResult
 from model_check.proof.solvers import SolverName
@@ -36,7 +36,7 @@ class OpenGoalPart(ReportPart, frozen=True, kw_only=True):
     `comparison`: real Python gives the result of the formulas."""
     name: str
     place: str | None
-    """The file and line of the exception or the construct."""
+    """The file and line of the exception, the construct, or the field that breaks the invariant."""
     solver: SolverName
     example: Sequence[str] | None
     """A configuration, a state and an event for which the solver says that it fails, as Python."""
@@ -177,10 +177,7 @@ def core_part(proof: CoreProof) -> CorePart:
         proof,
         subject=proof.subject.title,
         features=[name for name in PROVED_FEATURES if name in proof.features],
-        assumptions=[
-            each.statement
-            for each in assumptions_for(proof.features, is_asynchronous=proof.is_asynchronous)
-        ],
+        assumptions=[each.statement for each in proof.assumptions],
         cases=[_case_part(each) for each in proof.cases],
         functions=sorted({name for each in proof.cases for name in each.functions}),
         breach=_breach_part(proof.breach) if proof.breach else None,

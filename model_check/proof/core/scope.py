@@ -16,7 +16,8 @@ from typing import Any, NamedTuple
 from model_check.proof.core.stages import HEAD, STAGES
 from raft_ref import events, messages, types
 from raft_ref.config import Config
-from raft_ref.features import FEATURES
+from raft_ref.event_kinds import KINDS_BY_TYPE
+from raft_ref.features import FEATURES, features_with
 from raft_ref.schema import members_of
 from spec.monitor.profiles import ON_APPLY
 
@@ -152,6 +153,13 @@ def _assumptions(features: frozenset[str], *, is_asynchronous: bool) -> Iterator
         )
 
 
+OWN_EVENTS = Assumption(
+    "no server gets the events of a feature that is off",
+    "a driver gives a server only the events of Figure 2, and those of the server's features",
+)
+"""Assumed for a step function of the user's."""
+
+
 def assumptions_for(features: frozenset[str], *, is_asynchronous: bool = False) -> list[Assumption]:
     """All that is assumed of a run."""
     return [Assumption(*each) for each in _assumptions(features, is_asynchronous=is_asynchronous)]
@@ -178,6 +186,13 @@ def free_settings() -> list[str]:
 def occurs(kind: type, features: frozenset[str]) -> bool:
     """Whether there may be a value of this class with these features."""
     return kind not in CLASS_FEATURES or not features.isdisjoint(CLASS_FEATURES[kind])
+
+
+def features_for(event: type) -> tuple[str, ...] | None:
+    """The features of which a server needs one to have a use for an event of this class. None for
+    the events of Figure 2, for messages, and for the disk's event, which no step gets."""
+    is_of_extension = issubclass(event, events.ExtensionEvent)
+    return features_with(KINDS_BY_TYPE[event].name) if is_of_extension else None
 
 
 class ProofCase(NamedTuple):

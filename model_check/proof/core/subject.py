@@ -8,7 +8,7 @@ that it can be sent to a worker process. `ProofSubject.in_force` loads the code 
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 from functools import cache
@@ -16,10 +16,11 @@ from inspect import isfunction, unwrap
 
 import raft_ref
 from model_check.proof.core.module_names import LoadedModule, is_only_a_folder
-from model_check.proof.core.scope import has_changes
+from model_check.proof.core.scope import features_for, has_changes
 from model_check.raft.mutants import Mutant
 from model_check.raft.mutants.catalogue import ALL_MUTANTS
-from model_check.raft.own_core import core_named, globals_for, mutant_named
+from model_check.raft.named_core import NamedCore
+from model_check.raft.own_core import CORE_FUNCTIONS, core_named, globals_for, mutant_named
 from model_check.raft.system import StepFunction
 from raft_ref import NodeState, disk, node, reconfiguration
 from raft_ref.extensions import follower_reads, leases, membership
@@ -45,6 +46,25 @@ class ProofSubject:
         """The subject's name in a verdict."""
         name = self.core or "raft_ref.step"
         return name if self.mutant is None else f"{name} with {self.mutant}"
+
+    @property
+    def named_core(self) -> NamedCore:
+        """The same names, as ``raft-ref check`` has them."""
+        return NamedCore(self.core, self.mutant)
+
+    @property
+    def gets_all_events(self) -> bool:
+        """Whether it must also handle the events of features that are off. The core's own step
+        functions do. A user's may know only the events of its features."""
+        if self.core is not None:
+            return self.core == FIGURE_2.core
+        originals = (each.original for each in (self.record.substitutions if self.record else ()))
+        return not (self.named_core.is_own and CORE_FUNCTIONS["step"] in originals)
+
+    def gets(self, event: type, features: Collection[str]) -> bool:
+        """Whether it must handle events of this class at a server with these ``features``."""
+        needed = features_for(event)
+        return needed is None or any(name in features for name in needed) or self.gets_all_events
 
     @property
     def replacements(self) -> tuple[CoreFunction, ...]:

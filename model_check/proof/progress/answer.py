@@ -13,6 +13,7 @@ from model_check.explain.advice import advice_after_stop
 from model_check.output.answer import Answer, Cause, Finding, Row, RunStep, Section
 from model_check.output.rows import count
 from model_check.proof.core.answer import core_answer
+from model_check.proof.core.scope import OWN_EVENTS
 from model_check.proof.progress.prove import LEMMAS, OpenLemma, ProgressProof
 from model_check.proof.progress.runs import MOST_ELECTIONS, StuckRun
 from model_check.stepped.describe import describe_event, describe_log, listed
@@ -96,6 +97,7 @@ def _assumptions(proof: ProgressProof) -> Iterator[Row]:
     features = ", ".join(sorted(proof.features))
     yield "theorem", f"{_THEOREM}; for Figure 2, also with {features}" if features else _THEOREM
     yield "assumed", "from some time on: " + "; ".join(ASSUMPTIONS)
+    yield "assumed", "" if proof.subject.gets_all_events else OWN_EVENTS.title
     yield "minority", f"assumed: {OF_MINORITY}"
     yield "in prose", IN_PROSE
 

@@ -14,7 +14,7 @@ from model_check.kernel.node import Outcome
 from model_check.raft.age import aged
 from model_check.raft.bounds import Bounds
 from model_check.raft.mutants.mutant import Mutant
-from model_check.raft.system import RaftNode, RaftOutcome
+from model_check.raft.system import RaftNode, RaftOutcome, StepFunction
 from raft_ref import Event, Follower, Message, NodeId, NodeState, PersistentState, Send
 
 _NOTHING_WRITTEN = PersistentState()
@@ -31,8 +31,10 @@ class BeforeSync(NodeState):
 class MutantNode(RaftNode):
     """Servers that run ``mutant`` in place of the core."""
 
-    def __init__(self, bounds: Bounds, mutant: Mutant) -> None:
-        super().__init__(bounds)
+    def __init__(
+        self, bounds: Bounds, mutant: Mutant, own_core: StepFunction | None = None
+    ) -> None:
+        super().__init__(bounds, own_core)
         self.mutant = mutant
         self.declares = mutant.declares
 

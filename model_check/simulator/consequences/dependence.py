@@ -30,6 +30,9 @@ from model_check.findings.consequence import (
 from model_check.findings.stall import Stall
 from model_check.kernel.actions import Deliver
 from model_check.kernel.counterexample import Replay
+from model_check.raft.check import RaftReplay
+from model_check.raft.monitored import core_steps
+from model_check.raft.setup import Setup
 from model_check.simulator.consequences.induced import induced_breaches
 from model_check.simulator.consequences.repaired_run import NoRepair, RecordedRun, RepairedRun
 from model_check.simulator.consequences.stall_suspects import possible_causes
@@ -37,6 +40,7 @@ from model_check.simulator.run_checker import PropertyChecker
 from model_check.simulator.servers import Checks
 from raft_ref import Leader, NodeId, NodeState, Receive, Send
 from spec.monitor.checker import RuleChecker
+from spec.monitor.profiles import profile_named
 from spec.monitor.run import MonitoredStep, RuleViolation, rule_violations
 from spec.observation.key_value import StoreOutput
 from spec.properties import ALL_PROPERTIES, PROPERTY_NAMES
@@ -61,6 +65,14 @@ class BlamedBreaches:
     """The breaches of other rules, in other steps, that the violation needs too."""
     needless: Sequence[RuleViolation] = ()
     """The first breach of each rule without which the violation remains."""
+
+
+def blamed_in_core(
+    setup: Setup, run: RaftReplay, rules_of_cause: Collection[str] | None = None
+) -> BlamedBreaches:
+    """Return the `blamed_breaches` of a ``run`` of the core of ``setup``."""
+    checker = replace(setup.bounds.checker, profile=profile_named(setup.profile))
+    return blamed_breaches(run, [*core_steps(run.moments)], checker, rules_of_cause)
 
 
 def blamed_breaches(
