@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import runpy
 from collections.abc import Iterator
 from pathlib import Path
@@ -334,7 +335,7 @@ def test_a_step_that_fails_is_a_counterexample(
     outcome = Outcome([*QUICK, "--network", "fifo"], capsys)
     assert outcome.code == 1
     assert outcome.out.startswith("violated: a run of 9 actions crashes a server\n")
-    assert "[1] CRASH: ZeroDivisionError" in outcome.out
+    assert re.search(r"\[1\] CRASH: at broken_cores.py:\d+: ZeroDivisionError", outcome.out)
     assert "fails: ZeroDivisionError" in outcome.out
 
 

@@ -97,7 +97,8 @@ def _assumptions(proof: ProgressProof) -> Iterator[Row]:
     features = ", ".join(sorted(proof.features))
     yield "theorem", f"{_THEOREM}; for Figure 2, also with {features}" if features else _THEOREM
     yield "assumed", "from some time on: " + "; ".join(ASSUMPTIONS)
-    yield "assumed", "" if proof.subject.gets_all_events else OWN_EVENTS.title
+    if not proof.subject.gets_all_events:
+        yield "assumed", OWN_EVENTS.title
     yield "minority", f"assumed: {OF_MINORITY}"
     yield "in prose", IN_PROSE
 

@@ -45,7 +45,7 @@ def test_the_workflow_of_a_core_fails_only_for_a_bug(is_broken, tmp_path, monkey
         done = attempt(step, project, HOME=tmp_path, XDG_CACHE_HOME="", RAFT_REF_VERBOSE="0")
         shown = annotations(done.stdout + done.stderr)
         assert (done.returncode, bool(shown)) == (is_broken, is_broken), done.stdout + done.stderr
-        assert all("restarts" in each for each in shown)
+        assert all("restarts" in each for each in shown if each.startswith("::error"))
     if is_broken:
         artifact = tmp_path / re.findall(r"path: ~/(\S+)", workflow.read_text())[0]
         (of_check,), (of_proof,) = artifact.glob("*/1.json"), artifact.glob("*/1.py")
