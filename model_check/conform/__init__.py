@@ -10,5 +10,6 @@ runs, updates the `baseline`, names the `known_bugs`, and finds the `locations` 
 `threads` checks and replays a Raft that owns its threads. Each of these tells an `observer` of its
 progress. `first_sight` shows and saves a finding as soon as it is seen.
 
+`after_proof/` searches for a run that shows why the proof of a Python adapter has failed.
 `adapter_test/` has the answer and the report of ``raft-ref adapter test``.
 """

@@ -35,5 +35,6 @@ The modules for a single run:
 Three searches are built on these. `guided/` looks for any violation. `healing/` ends all faults,
 and checks that the cluster makes progress. `consequences/` leads from a broken rule to a violated
 property. `against/` lets them pass over the violations that an earlier build shows too.
-`availability/` checks progress while a fault lasts.
+`availability/` checks progress while a fault lasts. `aimed/` looks for a violation that a
+failed proof suggests.
 """

@@ -1,0 +1,145 @@
+"""Finds the numbers and texts that a Raft's code treats specially, such as a batch size.
+
+The proof names those that the code compares an unknown with. It misses a bound of a slice, and all
+that follows a *refusal*, which is code that it cannot follow. So the constants in the source are
+read too, as a fuzzer fills its dictionary. Each gets a weight by where it stands.
+"""
+
+from __future__ import annotations
+
+import ast
+import linecache
+import operator
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import suppress
+from pathlib import Path
+from typing import NamedTuple
+
+from model_check.building.source_code import python_functions
+from model_check.proof.adapter.result import CodeLine, SizeProof
+
+DECISIVE = 3.0
+"""The weight of a constant in a refused line, or in a comparison on the path of a failed goal."""
+RELATED = 1.0
+"""The weight of one in any other comparison, or elsewhere on such a path."""
+UNRELATED = 0.2
+"""The weight of one anywhere else in the same files."""
+LEAST_NUMBER = 4
+"""Ordinary runs reach all smaller sizes."""
+LARGEST_EXPONENT = 64
+_OPERATORS: Mapping[type, Callable[[int, int], int]] = {
+    ast.Add: operator.add,
+    ast.Sub: operator.sub,
+    ast.Mult: operator.mul,
+    ast.Pow: operator.pow,
+    ast.LShift: operator.lshift,
+}
+
+
+class CodeConstant(NamedTuple):
+    """A number or a text, and a line that uses it."""
+
+    value: int | str
+    line: CodeLine
+    context: str
+    """The text of the line, and the fields that the proof has seen compared with the value."""
+    weight: float
+
+
+def constants_of(proof: SizeProof) -> list[CodeConstant]:
+    """Return the constants that may explain why ``proof`` does not hold, the weightiest first."""
+    on_paths = {line for goal in proof.failed for line in goal.path}
+    refused = {refusal.line for refusal in proof.refusals if refusal.line}
+    weights = {_place(line): RELATED for line in on_paths}
+    weights |= {_place(line): DECISIVE for line in refused}
+    found = [
+        CodeConstant(
+            threshold.value,
+            threshold.line,
+            " ".join([*threshold.fields, _text_of(threshold.line)]),
+            DECISIVE if _place(threshold.line) in weights else RELATED,
+        )
+        for threshold in proof.thresholds
+    ]
+    lines = *on_paths, *refused, *(threshold.line for threshold in proof.thresholds)
+    for value, line in _written_constants({line.file for line in lines}):
+        weight = weights.get(_place(line), UNRELATED)
+        # Most texts are keys and names of roles.
+        if isinstance(value, int) or weight == DECISIVE or value in proof.commands:
+            found.append(CodeConstant(value, line, _text_of(line), weight))
+    distinct: dict[object, CodeConstant] = {}
+    for constant in sorted(found, key=lambda constant: -constant.weight):
+        if isinstance(constant.value, str) or constant.value >= LEAST_NUMBER:
+            distinct.setdefault((constant.value, _place(constant.line)), constant)
+    return [*distinct.values()]
+
+
+def _place(line: CodeLine) -> tuple[str, int]:
+    return line.file, line.number
+
+
+def _text_of(line: CodeLine) -> str:
+    return linecache.getline(line.file, line.number).strip()
+
+
+def _written_constants(files: Iterable[str]) -> Iterator[tuple[int | str, CodeLine]]:
+    """Yield the literals and the named constants in the functions of ``files``."""
+    for file in sorted(files):
+        named = _named_constants(Path(file).parent)
+        for function, tree in python_functions(file, "".join(linecache.getlines(file))):
+            for value, number in _values_in(tree, named):
+                yield value, CodeLine(file, number, function.name)
+
+
+def _named_constants(folder: Path) -> dict[str, int | str]:
+    """Return the constants that the modules in ``folder`` assign to a name or an attribute."""
+    named: dict[str, int | str] = {}
+    for path in sorted(folder.glob("*.py")):
+        with suppress(OSError, SyntaxError, ValueError):
+            for node in ast.walk(ast.parse(path.read_bytes())):
+                if isinstance(node, ast.Assign | ast.AnnAssign) and node.value:
+                    target = node.targets[0] if isinstance(node, ast.Assign) else node.target
+                    name, value = _name_of(target), _value_of(node.value, named)
+                    is_large = isinstance(value, int) and value >= LEAST_NUMBER
+                    if value is not None and (is_large or name.isupper()):
+                        named[name] = value
+    named.pop("", None)
+    return named
+
+
+def _values_in(node: ast.AST, named: Mapping[str, int | str]) -> Iterator[tuple[int | str, int]]:
+    """Yield the value and the line of each largest constant expression in ``node``."""
+    if isinstance(node, ast.expr) and (value := _value_of(node, named)) is not None:
+        yield value, node.lineno
+    else:
+        for child in ast.iter_child_nodes(node):
+            yield from _values_in(child, named)
+
+
+def _name_of(node: ast.expr) -> str:
+    match node:
+        case ast.Name(id=name) | ast.Attribute(attr=name):
+            return name
+        case _:
+            return ""
+
+
+def _value_of(node: ast.expr, named: Mapping[str, int | str]) -> int | str | None:
+    """Return the value of a constant expression; None for any other.
+
+    >>> _value_of(ast.parse("(1 << BITS) - 1", mode="eval").body, {"BITS": 8})
+    255
+    """
+    match node:
+        case ast.Constant(value=int() | str() as value):
+            return value
+        case ast.BinOp(left, op, right) if type(op) in _OPERATORS:
+            first, second = _value_of(left, named), _value_of(right, named)
+            if not (isinstance(first, int) and isinstance(second, int)):
+                return None
+            is_exponent = isinstance(op, ast.Pow | ast.LShift)
+            if is_exponent and not 0 <= second <= LARGEST_EXPONENT:
+                return None
+            return _OPERATORS[type(op)](first, second)
+        case _:
+            return named.get(_name_of(node))

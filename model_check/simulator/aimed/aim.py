@@ -1,0 +1,48 @@
+"""`Aim`: all that the search of this package is told about a suspected violation.
+
+It is only advice. A wrong aim wastes time, but each run is checked like any other.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import Literal, NamedTuple, TypeAlias
+
+from raft_ref import NodeId
+
+Quantity: TypeAlias = Literal["term", "index", "batch", "heartbeats", "restarts", "deliveries"]
+"""Something that a run can make large. A ``batch`` is a number of commands in a row, which gives
+full messages, long conflicts and followers that are far behind. The last three are counts of events
+at one server."""
+
+
+class AimedSize(NamedTuple):
+    """A value at or near which a quantity may matter."""
+
+    quantity: Quantity
+    value: int
+
+
+class AimedStep(NamedTuple):
+    """A kind of step that may break a rule."""
+
+    server: NodeId
+    event: type | None = None
+    """The class of the event; None for a delivery."""
+    kind: str | None = None
+    """The kind of the message that is delivered, such as ``AppendEntries``."""
+    is_at_leader: bool = False
+
+
+@dataclass(frozen=True, kw_only=True)
+class Aim:
+    """The steps, sizes and commands to try on one cluster."""
+
+    steps: tuple[AimedStep, ...] = ()
+    sizes: Mapping[AimedSize, float] = field(default_factory=dict)
+    """Each with its share of the time, relative to `small_share`."""
+    small_share: float = 1
+    """The share of the runs without any large size."""
+    commands: tuple[str, ...] = ()
+    """Commands to propose among the usual ones."""

@@ -1,0 +1,111 @@
+"""Moves that pass messages between chosen servers of a run, and hold all other messages back.
+
+Each function yields moves that depend on the states after the move before. So take each move before
+asking for the next. A message that is *held back* is not in flight, but may still arrive later.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Sequence
+from itertools import islice, takewhile
+from random import Random
+
+from model_check.simulator.chooser import ChosenMoves
+from model_check.simulator.choosers.candidates import campaign_moves
+from model_check.simulator.choosers.network import delay
+from model_check.simulator.run import Run, SentMessage
+from model_check.simulator.servers import MessageT
+from model_check.simulator.stabilize import background_work, stabilizing
+from raft_ref import HeartbeatTimeout, Leader, NodeId
+from raft_ref.event_kinds import EnvironmentEvent
+
+MOVES_PER_VOTER = 8
+"""The limit on the moves of an election, for each voter. It allows for pre-votes and writes."""
+MOVES_PER_ENTRY = 4
+"""The limit on the moves of replication, for each entry of the leader: a follower may refuse each
+entry once, and then accept it."""
+SPARE_MOVES = 12
+"""The moves that replication may take beyond that."""
+IDLE_HEARTBEATS = 2
+"""The number of heartbeats without any effect on the follower after which replication ends."""
+KEPT_AT_EACH_END = 2
+"""The number of the first and of the last events of a burst whose messages may arrive later."""
+
+
+def leads(run: Run[MessageT], node: NodeId) -> bool:
+    """Return whether ``node`` believes that it is the leader."""
+    return isinstance(run.states[node - 1].role, Leader)
+
+
+def kind_of(sent: SentMessage[MessageT]) -> str:
+    """Return the name of a message's kind, such as ``RequestVote``."""
+    return getattr(sent.message, "kind", type(sent.message).__name__)
+
+
+def holding_back(run: Run[MessageT]) -> ChosenMoves[MessageT]:
+    """Hold back all messages in flight. On links that keep the order, they are lost."""
+    return delay(run, [*run.pending])
+
+
+def burst(
+    run: Run[MessageT], node: NodeId, events: Sequence[EnvironmentEvent]
+) -> ChosenMoves[MessageT]:
+    """Cause ``events`` at ``node``. Only the messages of the last stay in flight."""
+    for number, event in enumerate(events):
+        if KEPT_AT_EACH_END < number <= len(events) - KEPT_AT_EACH_END:
+            yield from dropping(run)
+        elif number:
+            yield from holding_back(run)
+        yield from run.moves_for(node, event)
+        yield from background_work(run, [node])
+
+
+def dropping(run: Run[MessageT]) -> ChosenMoves[MessageT]:
+    """Lose all messages in flight. Thousands of held-back messages would slow a run down."""
+    if run.network == "fifo":
+        yield from holding_back(run)
+    else:
+        run.links.discard(run.pending)
+
+
+def election(
+    run: Run[MessageT], candidate: NodeId, voters: Collection[NodeId], chance: Random
+) -> ChosenMoves[MessageT]:
+    """Let ``candidate`` campaign once among ``voters``. If it wins, its first messages as leader
+    stay in flight."""
+    among = [candidate, *voters]
+    yield from campaign_moves(run, candidate, among, chance)
+    answers = takewhile(lambda _: not leads(run, candidate), stabilizing(run, among))
+    yield from islice(answers, MOVES_PER_VOTER * len(among))
+
+
+def replication(run: Run[MessageT], leader: NodeId, follower: NodeId) -> ChosenMoves[MessageT]:
+    """Pass messages between two servers, with heartbeats when they are quiet, until ``follower``
+    has the log and the commit index of ``leader``."""
+    limit = SPARE_MOVES + MOVES_PER_ENTRY * run.states[leader - 1].log.last_index
+    return islice(_replication(run, leader, follower), limit)
+
+
+def _replication(run: Run[MessageT], leader: NodeId, follower: NodeId) -> ChosenMoves[MessageT]:
+    pair = leader, follower
+    yield from stabilizing(run, pair)
+    idle = 0
+    while leads(run, leader) and idle < IDLE_HEARTBEATS:
+        before = _progress(run, follower)
+        if before == _progress(run, leader):
+            return
+        yield from holding_back(run)
+        yield from run.moves_for(leader, HeartbeatTimeout())
+        yield from stabilizing(run, pair)
+        idle = idle + 1 if _progress(run, follower) == before else 0
+
+
+def _progress(run: Run[MessageT], node: NodeId) -> tuple[int, int, int, int]:
+    state = run.states[node - 1]
+    return state.current_term, state.log.last_term, state.log.last_index, state.commit_index
+
+
+def old_messages(run: Run[MessageT]) -> Iterator[SentMessage[MessageT]]:
+    """Yield the messages that may arrive late or again."""
+    yield from run.delivered
+    yield from run.delayed

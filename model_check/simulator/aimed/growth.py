@@ -1,0 +1,125 @@
+"""Builds the *prefixes* of a search: short runs to a large term, index, or number of events.
+
+`ClusterGrowth.moves_to` elects a leader, commits an entry, and then repeats the cheapest moves that
+raise one quantity. It keeps a copy of the run at each of the last few values. A bug may need some
+preparation before the value is reached, such as an election or a conflict, which raises it further.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from itertools import islice, takewhile
+from random import Random
+from typing import Generic
+
+from model_check.simulator.aimed.aim import AimedSize, AimedStep, Quantity
+from model_check.simulator.aimed.exchanges import (
+    MOVES_PER_VOTER,
+    burst,
+    dropping,
+    election,
+    holding_back,
+    kind_of,
+    leads,
+    replication,
+)
+from model_check.simulator.chooser import ChosenMoves
+from model_check.simulator.choosers.candidates import campaign_moves
+from model_check.simulator.run import NEW_COMMAND, Run, delivery_of
+from model_check.simulator.servers import MessageT
+from model_check.simulator.stabilize import background_work, stabilizing
+from raft_ref import AppendEntries, HeartbeatTimeout, NodeId, Restart
+from raft_ref.event_kinds import EnvironmentEvent
+
+MOST_BELOW = 4
+"""The greatest distance below the size at which the run is copied."""
+
+
+class ClusterGrowth(Generic[MessageT]):
+    """Chooses the moves by which the new ``run`` grows. The server of ``step`` gets its role."""
+
+    def __init__(self, run: Run[MessageT], step: AimedStep, chance: Random) -> None:
+        self.prefixes: list[Run[MessageT]] = []
+        """The copies of the run, the largest last."""
+        self._run: Run[MessageT] = run
+        self._step = step
+        self._chance = chance
+        other = step.server % len(run.nodes) + 1
+        self._leader = step.server if step.is_at_leader else other
+        self._follower = other if step.is_at_leader else step.server
+        self._followers = [node for node in run.nodes if node != self._leader]
+        self._repetitions = 0
+        """The count of the repeated event, if the quantity is such a count."""
+
+    def moves_to(self, size: AimedSize) -> ChosenMoves[MessageT]:
+        """Yield the moves to just above ``size``. They end early if the servers do not grow."""
+        run = self._run
+        yield from election(run, self._leader, self._followers, self._chance)
+        if not leads(run, self._leader):
+            return
+        first_copied = size.value - MOST_BELOW
+        missing = first_copied - self._value(size.quantity) if size.quantity == "index" else 1
+        yield from self._commit(max(missing, 1))
+        if size.quantity not in ("index", "term"):
+            # An entry that is not committed yet gives a faulty count something to spoil.
+            yield from burst(run, self._leader, [NEW_COMMAND])
+            yield from holding_back(run)
+        grow = self._growth(size.quantity)
+        while (value := self._value(size.quantity)) <= size.value:
+            if value >= first_copied:
+                self.prefixes.append(run.copy())
+            yield from grow()
+            yield from dropping(run)
+            if self._value(size.quantity) == value:
+                return
+
+    def _value(self, quantity: Quantity) -> int:
+        states = self._run.states
+        if quantity == "term":
+            return max(state.current_term for state in states)
+        if quantity == "index":
+            return states[self._leader - 1].log.last_index
+        return self._repetitions
+
+    def _growth(self, quantity: Quantity) -> Callable[[], ChosenMoves[MessageT]]:
+        """Return the function whose moves raise ``quantity`` by one."""
+        growths: dict[Quantity, Callable[[], ChosenMoves[MessageT]]] = {
+            "term": self._enter_next_term,
+            "index": lambda: self._commit(1),
+            "heartbeats": lambda: self._repeat(self._leader, HeartbeatTimeout()),
+            "restarts": lambda: self._repeat(self._step.server, Restart()),
+            "deliveries": self._deliver_again,
+        }
+        return growths[quantity]
+
+    def _commit(self, count: int) -> ChosenMoves[MessageT]:
+        """Propose ``count`` commands, and replicate them to all servers."""
+        yield from burst(self._run, self._leader, [NEW_COMMAND] * count)
+        for follower in self._followers:
+            yield from replication(self._run, self._leader, follower)
+        yield from holding_back(self._run)
+
+    def _enter_next_term(self) -> ChosenMoves[MessageT]:
+        """Let a follower time out. With pre-votes, it needs answers before it raises its term."""
+        run = self._run
+        term = self._value("term")
+        among = self._followers
+        yield from campaign_moves(run, self._follower, among, self._chance)
+        yield from background_work(run, [self._follower])
+        answers = takewhile(lambda _: self._value("term") == term, stabilizing(run, among))
+        yield from islice(answers, MOVES_PER_VOTER * len(among))
+
+    def _repeat(self, node: NodeId, event: EnvironmentEvent) -> ChosenMoves[MessageT]:
+        before = len(self._run.moves)
+        yield from self._run.moves_for(node, event)
+        self._repetitions += len(self._run.moves) > before
+
+    def _deliver_again(self) -> ChosenMoves[MessageT]:
+        """Repeat the last message of the aimed kind, if possible one to the aimed server."""
+        kind = self._step.kind or AppendEntries.__name__
+        alike = [sent for sent in self._run.delivered if kind_of(sent) == kind]
+        if alike:
+            last = max(reversed(alike), key=lambda sent: sent.link[1] == self._step.server)
+            earlier = sum(sent.link[1] == last.link[1] for sent in alike)
+            self._repetitions = max(self._repetitions, earlier) + 1
+            yield delivery_of(last)
