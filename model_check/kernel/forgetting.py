@@ -38,16 +38,16 @@ class DropPolicy:
     subsume: bool = False
     """Whether subsumed messages are dropped, besides dead ones."""
     kept: Collection[str] = ()
-    """The names of the types of messages that are never dropped."""
+    """The claims that are not used, by `Node.claim_name`."""
 
 
 class RefutedClaimError(UnsoundReductionError):
     """A message that was dropped has an effect that no message in flight replaces."""
 
-    def __init__(self, text: str, message_type: str) -> None:
-        super().__init__(text, message_type)
+    def __init__(self, text: str, claim_name: str) -> None:
+        super().__init__(text, claim_name)
         self.text = text
-        self.message_type = message_type
+        self.claim_name = claim_name
 
     def __str__(self) -> str:
         return self.text
@@ -111,6 +111,12 @@ class Forgetting(ABC, Generic[L, S, M]):
         checked = 0
         while pending := list(self._drops)[checked:]:
             checked += len(pending)
+            self._node.prefetch(
+                (*self.receiver(after), self._node.arrival(self.message(message))[1])
+                for local, message, other in pending
+                for after in next_states.get(local, ())
+                if (after, message, other) not in self._drops
+            )
             for local, message, other in pending:
                 check_deadline()
                 in_flight = (message,) if other is None else (message, other)
@@ -125,7 +131,7 @@ class Forgetting(ABC, Generic[L, S, M]):
         """The node's claim about a message, as far as the policy uses it."""
         state = self.receiver(local)[1]
         message = self.message(number)
-        if type(message).__name__ in self._kept:
+        if self._node.claim_name(state, message) in self._kept:
             return None
         if self._node.is_dead_message(state, message):
             return "dead"
@@ -150,4 +156,4 @@ class Forgetting(ABC, Generic[L, S, M]):
         message = self.message(number)
         claim = "dead" if other is None else f"equivalent to {self.message(other)}"
         text = f"{message}, to node {node} in {state}, is declared {claim}, but {why}"
-        return RefutedClaimError(text, type(message).__name__)
+        return RefutedClaimError(text, self._node.claim_name(state, message))

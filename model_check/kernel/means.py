@@ -104,7 +104,7 @@ class Means:
     checkpoints: Checkpoints | None = None
     """Where the compiled engine saves the search, or resumes it from."""
     kept: tuple[str, ...] = ()
-    """The names of the types of messages that ``forget`` and ``subsume`` never drop."""
+    """The claims that ``forget`` and ``subsume`` do not use, by `Node.claim_name`."""
 
     @property
     def needs_single_states(self) -> bool:
@@ -169,9 +169,9 @@ def with_true_claims(means: Means, search: Callable[[Means], T]) -> tuple[T, lis
         try:
             return search(means), notes
         except RefutedClaimError as error:
-            notes.append(f"no {error.message_type} was dropped: {error}")
+            notes.append(f"no {error.claim_name} was dropped: {error}")
             anew = saved and replace(saved, resume=False, restart=True)
-            means = replace(means, kept=(*means.kept, error.message_type), checkpoints=anew)
+            means = replace(means, kept=(*means.kept, error.claim_name), checkpoints=anew)
 
 
 def reductions_for(

@@ -52,6 +52,10 @@ class Equivalence(NamedTuple):
 class Node(ABC, Generic[S, E, O, M]):
     """The behaviour of all nodes of a system. All methods are pure functions."""
 
+    guesses_claims = False
+    """Whether its claims about messages are often wrong. The compiled engine then verifies them
+    during the search, and not only at its end."""
+
     @property
     @abstractmethod
     def count(self) -> int:
@@ -115,6 +119,11 @@ class Node(ABC, Generic[S, E, O, M]):
         """
         return None
 
+    def claim_name(self, state: S, message: M) -> str:
+        """The name of the claims about ``message`` in ``state``. If an engine refutes a claim, it
+        gives up all of that name. The name must not depend on the names of nodes."""
+        return type(message).__name__
+
     def simulates(self, state: S, other: S) -> bool:
         """Whether a node in ``state`` can do all that one in ``other`` can, now and ever after.
 
@@ -144,3 +153,7 @@ class Node(ABC, Generic[S, E, O, M]):
             TypeError: if it is none of these, or if the node claims no symmetry.
         """
         raise TypeError(f"{type(self).__name__} gives no renamings")
+
+    def rename_state(self, node: NodeNumber, state: S, renaming: Renaming) -> S:
+        """`rename` for a state, if its image also depends on the ``node`` that is in it."""
+        return self.rename(state, renaming)

@@ -145,6 +145,8 @@ class CompiledSearch(Generic[S, E, O, M, Q, H]):
             None if directory is None else Checkpointer(directory, self.tables, self.partitions)
         )
         self._at = SearchPosition()
+        self._calls_at_check = 0
+        """The calls of the node up to the last `_check_drops`."""
         self.has_begun = False
         """Whether the initial state is stored, or the checkpoint restored."""
         if system.monitor.has_global_properties:
@@ -237,9 +239,15 @@ class CompiledSearch(Generic[S, E, O, M, Q, H]):
             steps.check_pure(self._deadline.check)
         if self._options.eager:
             steps.check_simulations()
+        self._check_drops()
+
+    def _check_drops(self) -> None:
+        """Check the dropped messages in all later states that are known so far."""
+        steps = self.tables.steps
         if self._options.forget:
             with self._deadline.phase("checking that dropped messages stay without effect"):
                 self.tables.forgetting.check_lasting(steps.next_states(), self._deadline.check)
+        self._calls_at_check = steps.calls
 
     def _begin(self) -> None:
         """Store the initial state, or restore the checkpoint."""
@@ -292,6 +300,10 @@ class CompiledSearch(Generic[S, E, O, M, Q, H]):
             at.levels += at.first
             at.first, at.end, at.done = at.end, self._stored(), 0
             found.depth += 1
+            # A checkpoint can only restore the values that the search itself has numbered.
+            checks_early = self._system.node.guesses_claims and self._checkpointer is None
+            if checks_early and self.tables.steps.calls > 2 * self._calls_at_check:
+                self._check_drops()
 
     def _chosen_states(self) -> list[range | Int64s]:
         """The states of the current level to expand, by partition."""

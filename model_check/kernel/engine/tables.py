@@ -37,7 +37,7 @@ from model_check.kernel.forgetting import DropPolicy
 from model_check.kernel.network import Network, Q
 from model_check.kernel.node import M
 from model_check.kernel.system import State, System
-from spec.property_forms import E, H, O, S
+from spec.property_forms import E, H, NodeNumber, O, S
 
 
 class Tables(Generic[S, E, O, M, Q, H]):
@@ -217,6 +217,7 @@ class Tables(Generic[S, E, O, M, Q, H]):
         """Fill in the entries that the search missed."""
         requests = distinct_misses(misses)
         is_direct = np.isin(requests[:, 0], _NOT_DERIVED)
+        self._node.prefetch(self._deliveries(requests[requests[:, 0] == layout.MISS_DROPPED]))
         for kind, high, low in requests[is_direct].tolist():
             self._check_deadline()
             match kind:
@@ -233,6 +234,12 @@ class Tables(Generic[S, E, O, M, Q, H]):
                 case _:
                     raise AssertionError(f"there is no miss of kind {kind}")
         self._derive(requests[~is_direct])
+
+    def _deliveries(self, misses: Int64s) -> Iterator[tuple[NodeNumber, S, E]]:
+        """The deliveries that may be computed to decide which messages of these inboxes to drop."""
+        for _, inbox, local in misses.tolist():
+            for message in self.deliverable(inbox):
+                yield *self._values.locals[local], self._node.arrival(message)[1]
 
     def _derive(self, requests: Int64s) -> None:
         """Derive the requested entries, and fill in the base tables as far as that needs them."""

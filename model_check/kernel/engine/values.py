@@ -12,6 +12,7 @@ nodes renamed, for symmetry reduction; a *generator* is one of the renamings tha
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterable
+from functools import partial
 from typing import Generic, TypeAlias, cast
 
 import numpy as np
@@ -198,18 +199,18 @@ class Values(Generic[S, E, O, M, Q, H]):
         )
 
     def _rename_event(self, event: Number, generator: int) -> Number:
-        return self.events.number(
-            self._renamed(self.events[event], self.group.generators[generator])
-        )
+        return self.events.number(self._renamed(self.events[event], generator))
 
-    def _renamed(self, value: T, names: Renaming) -> T:
-        """The image of a state, event or message.
+    def _renamed(
+        self, value: T, generator: int, rename: Callable[[T, Renaming], T] | None = None
+    ) -> T:
+        """The image of a state, event or message, by default under `Node.rename`.
 
         Raises:
             AsymmetryError: if the node raises any exception, although it claims symmetry.
         """
         try:
-            return self.system.node.rename(value, names)
+            return (rename or self.system.node.rename)(value, self.group.generators[generator])
         except ExternalFailure:
             raise
         except Exception as error:
@@ -219,8 +220,8 @@ class Values(Generic[S, E, O, M, Q, H]):
 
     def _rename_local(self, local: Number, generator: int) -> Number:
         node, state = self.locals[local]
-        names = self.group.generators[generator]
-        return self.local(names.node(node), self._renamed(state, names))
+        image = self._renamed(state, generator, partial(self.system.node.rename_state, node))
+        return self.local(self.group.generators[generator].node(node), image)
 
     def _rename_view(self, view: Number, generator: int) -> Number:
         """The image of a view: the view of the image of a local state that has it."""
@@ -228,9 +229,7 @@ class Values(Generic[S, E, O, M, Q, H]):
         return self.local_views[images[generator]]
 
     def _rename_message(self, message: Number, generator: int) -> Number:
-        return self.messages.number(
-            self._renamed(self.messages[message], self.group.generators[generator])
-        )
+        return self.messages.number(self._renamed(self.messages[message], generator))
 
     def rename_outbox(self, outbox: Number, generator: int) -> Number:
         """The image of an outbox under a generator."""
