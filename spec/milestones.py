@@ -180,6 +180,17 @@ def _commit_of_older_term(step: RaftStep) -> bool:
     return _commit(step) and term is not None and term < step.after.current_term
 
 
+def _older_term_acknowledged(step: RaftStep) -> bool:
+    state = step.before
+    match step.event:
+        case Receive(AppendEntriesReply(success=True, term=term, match_index=index)):
+            is_open = isinstance(state.role, Leader) and index > state.commit_index
+            is_older = state.log.term_at(index) not in (None, term)
+            return is_open and is_older and term == state.current_term
+        case _:
+            return False
+
+
 def _apply(step: RaftStep) -> bool:
     return any(isinstance(output, Apply) for output in step.outputs)
 
@@ -250,6 +261,14 @@ FIGURE_8: RaftMilestone = Milestone(
 )
 """The reason why a leader commits no entry of an older term by counting (§5.4.2). It reads the
 leader's ``match_index``, so only checks of a core look for it."""
+
+OLDER_TERM_ACKNOWLEDGED: RaftMilestone = Milestone(
+    "older_term_acknowledged",
+    "a leader learnt that a follower has its uncommitted entry of an older term",
+    _older_term_acknowledged,
+)
+"""An exhaustive search then also tries the acknowledgements of a majority, on which a faulty leader
+commits that entry. A single run may not, so only explorations of adapters look for it."""
 
 FEATURE_MILESTONES: dict[str, tuple[RaftMilestone, ...]] = {
     **replication.BY_FEATURE,

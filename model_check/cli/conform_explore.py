@@ -52,6 +52,8 @@ def conform_explore_command(options: _ExploreOptions, /) -> int:
     server. From the answers, every order of events and messages within the bounds is tried. A
     counterexample is as short as possible, and is played on a fresh process before it is shown.
 
+    Without --max-term, one term is explored, and then two terms with --reduce.
+
     Exit codes: 0 the implementation conforms within the bounds, 1 it violates a property or a rule,
     or failed on a step, 2 usage error, 3 the adapter failed, 4 inconclusive.
     """

@@ -10,9 +10,11 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import TypeVar
 
+from model_check.adequacy import LEADER_COMPLETENESS
 from model_check.conform.baseline import GivenBaseline
 from model_check.conform.observer import CheckObserver
 from model_check.conform.outcome import BaselineUse
@@ -22,6 +24,7 @@ from model_check.kernel.explore import Budget
 from model_check.kernel.means import Means
 from model_check.plan.baseline import entries_of_runs
 from model_check.stepped.confirming.fallbacks import with_fallbacks
+from model_check.stepped.coverage import Untested
 from model_check.stepped.exploring.exploration import Conformance, conform
 from model_check.stepped.play.campaign import Campaign, run_campaign
 from model_check.stepped.play.selection import RunSelection
@@ -35,6 +38,8 @@ _ResultT = TypeVar("_ResultT", Conformance, Campaign)
 
 MOST_UPDATES = 50
 """Playing ends at its first finding, so an update of the baseline may need many passes."""
+STATES_OF_SECOND_TERM = 2_000_000
+"""The states that a search of two terms may store if the user has not asked for it."""
 
 
 def play(
@@ -83,20 +88,34 @@ def explore(
     limit: Profile | None,
 ) -> SteppedOutcome:
     """Explore all states within the bounds of ``setup``. The file ``table`` caches the answers of
-    the adapter.
+    the adapter. If the default of one term is too little for a verdict, two terms follow.
 
     Raises:
         TableError: if that file cannot be used.
     """
 
-    def explored(setup: AdapterSetup) -> Conformance:
+    def explored(budget: Budget, means: Means, setup: AdapterSetup) -> Conformance:
         with observer.exploring() as on_progress, enforced(budget.deadline):
             return conform(setup, budget, means, table, on_progress)
 
     try:
-        return outcome_of_search(_allowing_deviations(explored, setup, limit))
+        result = _allowing_deviations(partial(explored, budget, means), setup, limit)
+        if _needs_second_term(result):
+            space = replace(setup.space, bounds=replace(setup.space.bounds, max_term=2))
+            setup = replace(setup, space=space, has_default_terms=False)
+            budget = replace(budget, max_states=budget.max_states or STATES_OF_SECOND_TERM)
+            means = replace(means, reduce=True)
+            result = _allowing_deviations(partial(explored, budget, means), setup, limit)
     except AdapterFailed as failed:
         return outcome_of_failure(setup, failed)
+    return outcome_of_search(result)
+
+
+def _needs_second_term(result: Conformance) -> bool:
+    """Whether the default of one term has left Leader Completeness untested, and nothing else is
+    open."""
+    is_untested = [isinstance(each, Untested) for each in result.shortfalls] == [True]
+    return result.setup.has_default_terms and is_untested and LEADER_COMPLETENESS in result.judged
 
 
 def _allowing_deviations(

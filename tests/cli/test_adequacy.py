@@ -121,7 +121,7 @@ def test_a_core_that_elects_nobody_does_not_hold(judge, tmp_path):
 def test_the_default_bound_on_terms_is_no_choice(judge):
     command = "conform explore --servers 2 --values 1 --engine reference"
     code, said = judge(command, options=["--", *TOY])
-    assert (code, "give at least --max-term 2" in said) == (4, True), said
+    assert (code, "terms up to 2" in said) == (0, True), said
     assert judge(f"{command} --max-term 1", options=["--", *TOY])[0] == 0
     assert judge(f"{command} --allow-untested {LC}", options=["--", *TOY])[0] == 0
 

@@ -37,6 +37,7 @@ PROGRAMS = {
         "custom_adapter.py",
         "clocked_adapter.py",
         "timer_adapter.py",
+        "leftovers_adapter.py",
     ),
 }
 """The adapters that need no process. Each calls `serve`, or has a function ``main`` that prints one

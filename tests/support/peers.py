@@ -80,14 +80,15 @@ def explore(
 
 
 def assert_reduced_alike(command: tuple[str, ...], bounds: Bounds, profile: str = "paper") -> None:
-    """On FIFO links, it conforms in the same steps and states, of which far fewer are stored."""
+    """On FIFO links, it conforms in no fewer steps and no more states, and stores far fewer."""
     full, reduced = (
         explore(command, bounds, network="fifo", profile=profile, reduce=reduce, options=BASIC)
         for reduce in (False, True)
     )
     assert full.verdict == reduced.verdict == "conforms"
-    assert full.steps_judged == reduced.steps_judged
-    assert full.exploration.states == reduced.exploration.states > 20 * reduced.exploration.orbits
+    assert full.steps_judged <= reduced.steps_judged
+    assert full.exploration.states >= reduced.exploration.states
+    assert full.exploration.states > 20 * reduced.exploration.orbits
 
 
 def play(

@@ -35,13 +35,15 @@ from raft_ref import NodeId, Restart
 from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import EnvironmentEvent
 from spec.extensions.membership.unique_ids import UNIQUE_IDS, UniqueIds
-from spec.milestones import reachable_milestones
+from spec.milestones import RaftMilestone, reachable_milestones
 from spec.observation.extensions.disk import disk_of, from_durable_state
 from spec.property_forms import Milestone, Property, Step
 
 AdapterSystem: TypeAlias = System[
     ObservedState, AdapterEvent, AdapterOutput, AdapterMessage, object, Memory
 ]
+AnyAdapterNode: TypeAlias = Node[ObservedState, AdapterEvent, AdapterOutput, AdapterMessage]
+"""An `AdapterNode`, or a node that wraps one."""
 AdapterMilestone: TypeAlias = Milestone[ObservedState, AdapterEvent, AdapterOutput]
 _EVENTS: dict[str, type] = {**EVENT_TYPES, "disk": WriteCompleted}
 
@@ -108,16 +110,17 @@ class AdapterMonitor(PropertyMonitor[ObservedState, AdapterEvent, AdapterOutput,
 
 
 def adapter_system(
-    node: Node[ObservedState, AdapterEvent, AdapterOutput, AdapterMessage],
+    node: AnyAdapterNode,
     space: Setup,
     properties: Iterable[Property],
+    further_milestones: Iterable[RaftMilestone] = (),
 ) -> AdapterSystem:
     """The system of an adapter's servers, with the bounds and network of ``space``."""
     network = cast("Network[AdapterMessage, object]", space.network_object())
     has_disk = disk_of(node.initial(1)) is not None
     of_core = reachable_milestones(space.bounds.features, has_disk=has_disk)
     # `AdapterMonitor` translates each step before a milestone sees it.
-    milestones = cast("tuple[AdapterMilestone, ...]", of_core)
+    milestones = cast("tuple[AdapterMilestone, ...]", (*of_core, *further_milestones))
     properties = (*properties, *space.bounds.assumptions)
     servers = node.servers if isinstance(node, MonitoredNode) else node
     if isinstance(servers, AdapterNode) and servers.has_unique_ids:

@@ -23,14 +23,14 @@ import random
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
 from dataclasses import dataclass, replace
+from functools import partial
 from pathlib import Path
-from typing import TypeAlias
 
-from model_check.encoding.messages import AdapterMessage, understood
+from model_check.encoding.messages import understood
 from model_check.findings.promises import LibraryPromise, is_promise
 from model_check.kernel.counterexample import replay, replayed
-from model_check.kernel.explore import UNLIMITED, Budget, Exploration, Figures, ignore, verdict
-from model_check.kernel.means import FASTEST, EngineName, Means, explore_system
+from model_check.kernel.explore import UNLIMITED, Budget, Figures, ignore, verdict
+from model_check.kernel.means import FASTEST, EngineName, Means
 from model_check.raft.vacuity import exploration_adequacy
 from model_check.simulator.failures import is_known
 from model_check.stepped.confirming.determinism import NotRepeated, as_nondeterminism
@@ -46,6 +46,7 @@ from model_check.stepped.confirming.result import AdapterResult
 from model_check.stepped.confirming.servers import AdapterSystem, adapter_system
 from model_check.stepped.coverage import Shortfall, exploration_shortfalls, open_questions, untested
 from model_check.stepped.exploring.escalation import escalation
+from model_check.stepped.exploring.growth import Growth
 from model_check.stepped.exploring.learner import Learner
 from model_check.stepped.exploring.learnt_node import LearntNode
 from model_check.stepped.exploring.potential_violations import (
@@ -53,15 +54,17 @@ from model_check.stepped.exploring.potential_violations import (
     RuleCheck,
     check_rules,
 )
+from model_check.stepped.exploring.reductions.search import AdapterExploration
+from model_check.stepped.exploring.searches import TableSearches
 from model_check.stepped.exploring.table import Table
 from model_check.stepped.exploring.witness import WitnessResult, find_witness
 from model_check.stepped.protocol.declarations import StateField
-from model_check.stepped.protocol.observed import AdapterEvent, AdapterReplay, describe_undelivered
+from model_check.stepped.protocol.observed import AdapterReplay, describe_undelivered
 from model_check.stepped.setup import AdapterSetup, ConformanceVerdict, judgeable, judged_vacuously
 from model_check.support.deadline import REPLAY_GRACE
-from model_check.support.stop_reason import StopReason, limit_of
-
-AdapterExploration: TypeAlias = Exploration[AdapterEvent, AdapterMessage]
+from model_check.support.garbage import without_garbage_collection
+from spec.milestones import OLDER_TERM_ACKNOWLEDGED
+from spec.rules.commit import commit_current_term
 
 NEEDED: tuple[StateField, ...] = ("current_term", "role", "log")
 """The fields that the bounds of an exploration limit: they must be observable."""
@@ -88,6 +91,10 @@ class Conformance(AdapterResult):
     """Further rules that are potentially broken, for which no witness was looked for."""
     other_failures: int = 0
     """The number of further kinds of failed steps."""
+    growth: Growth | None = None
+    """How the state of a server grows without bound, if it does."""
+    tests_older_terms: bool = False
+    """Whether the search has reached `OLDER_TERM_ACKNOWLEDGED`."""
     local_states: int
     adapter_calls: int
     """The number of steps learnt from the adapter, as opposed to loaded from the table file."""
@@ -122,7 +129,10 @@ class Conformance(AdapterResult):
         were not reached."""
         if self.exploration.verdict == "violated":
             return {}
-        return judged_vacuously(self.setup.space, self.hidden, self.exploration.reached)
+        vacuous = judged_vacuously(self.setup.space, self.hidden, self.exploration.reached)
+        if self.tests_older_terms:
+            vacuous.pop(commit_current_term.id, None)
+        return vacuous
 
 
 def conform(
@@ -177,14 +187,16 @@ class _ConformanceCheck:
         self._space = setup.space
         self._learner = learner
         self._table = learner.table
-        self._budget, self._deadline = budget.begun()
+        budget, self._deadline = budget.begun()
         self._means = means
-        self._on_progress = on_progress
         self._node = LearntNode(learner, setup.space.bounds)
+        self._searches = TableSearches(self._node, learner, setup.space, budget, means, on_progress)
         self._checker = setup.checker(self._table.hidden)
         self._judged, self._unjudged = judgeable(setup.space.chosen_properties, self._table.hidden)
         self._found = AdapterExploration()
         """The result of the first exploration, which checks the properties."""
+        self._tests_older_terms = False
+        self._other_failures = 0
         self._rule_check = RuleCheck()
         self._potential: list[PotentialViolation] = []
         """Potential violations of rules that no run in `_runs` breaks first."""
@@ -253,21 +265,31 @@ class _ConformanceCheck:
         """
         deadline = self._deadline
         space = self._space
-        system = adapter_system(self._node, space, self._judged)
-        found = self._found = self._explore(system)
+        system = adapter_system(self._node, space, self._judged, [OLDER_TERM_ACKNOWLEDGED])
+        found = self._found = self._searches.explore(system)
+        self._tests_older_terms = found.reached.pop(OLDER_TERM_ACKNOWLEDGED.name, None) is not None
         if found.violation is not None:
             self._runs.append(replayed(system, found, deadline))
         # A finding is confirmed before the next search begins, which may use up the budget.
         self._confirm()
         if space.rules:
-            with deadline.phase("checking the rules on the learnt steps"):
+            with (
+                deadline.phase("checking the rules on the learnt steps"),
+                without_garbage_collection(),
+            ):
                 check_rules(self._node, self._table, self._checker, self._rule_check, deadline)
             self._follow_up()
             self._confirm()
         with deadline.phase("looking for runs with failed steps"):
-            for kind in list(self._node.failures)[:MOST_FAILURES]:
-                if not is_known(failure_label(kind), space.ignored):
+            # A step that has only verified a reduction may have a failure to which no run leads.
+            most_runs = len(self._runs) + MOST_FAILURES
+            for kind in list(self._node.failures):
+                if is_known(failure_label(kind), space.ignored):
+                    continue
+                if len(self._runs) < most_runs:
                     self._find_failure(kind)
+                else:
+                    self._other_failures += 1
         known = {entry.key for entry in self._setup.baseline if is_promise(entry.violates)}
         for label, promise in [*self._node.broken.items()] if space.rules else ():
             if label not in space.ignored and promise.name not in known:
@@ -293,11 +315,13 @@ class _ConformanceCheck:
         self._potential = [
             each for each in self._rule_check.violations if each.rule not in diagnosed
         ]
+        # A witness is a run to a step that is given by its fingerprint.
+        explore = partial(self._searches.explore, merges_states=False)
         for potential in self._potential[:MOST_BREACHES]:
             with deadline.phase(f"looking for a run that breaks {potential.rule.id}"):
                 self._witnesses.append(
                     find_witness(
-                        potential, self._node, self._space, self._checker, self._explore, deadline
+                        potential, self._node, self._space, self._checker, explore, deadline
                     )
                 )
         if self._runs or not self._setup.escalates:
@@ -318,36 +342,29 @@ class _ConformanceCheck:
         The steps are in the table by now, so this exploration costs little.
         """
         self._node.failing = kind
-        system = adapter_system(self._node, self._space, ())
-        found = self._explore(system)
-        if found.violation is not None:
-            self._runs.append(replayed(system, found))
+        run = self._run_to_violation(adapter_system(self._node, self._space, ()))
+        if run is not None:
+            self._runs.append(run)
         self._node.failing = None
 
     def _find_broken_promise(self, promise: LibraryPromise) -> None:
         """Find a shortest run that breaks ``promise``, among the steps in the table."""
         self._node.avoids_failures = True
         system = adapter_system(self._node, self._space, (PromiseKept(promise),))
-        found = self._explore(system)
-        run = replayed(system, found) if found.violation else None
+        run = self._run_to_violation(system)
         if run and (finding := promise_finding(run, self._setup, promise.label)):
             self._promise_runs.append(finding.run)
 
-    def _explore(self, system: AdapterSystem) -> AdapterExploration:
-        """Explore ``system``. Start over if a learnt restart proves to lose state, since states
-        must then also record what a crash may undo."""
-        self._node.has_omitted_steps = False
-        self._node.begins_to_track_losses()  # the table may come from a file
-        found = explore_system(system, self._budget, self._means, self._on_progress)
-        if self._node.begins_to_track_losses():
-            return self._explore(system)
-        # Steps that the learner had no budget for make even a finished search incomplete.
-        is_planned_end = found.stopped_by is None or limit_of(found.stopped_by) == "states"
-        if self._node.has_omitted_steps and is_planned_end and found.violation is None:
-            budget = f"the budget of {self._learner.max_steps} steps of the adapter"
-            found.stopped_by = StopReason("steps", budget)
-            found.verdict = verdict(found)
-        return found
+    def _run_to_violation(self, system: AdapterSystem) -> AdapterReplay | None:
+        """A run that violates a property of ``system``. A search that is stopped before it has one
+        leaves the whole check incomplete."""
+        found = self._searches.explore(system)
+        if found.violation is not None:
+            return replayed(system, found)
+        if found.stopped_by is not None and self._found.verdict == "holds":
+            self._found.stopped_by = found.stopped_by
+            self._found.verdict = verdict(self._found)
+        return None
 
     def _runs_in_order(self) -> list[AdapterReplay]:
         """The runs found: violated properties, broken rules, failed steps, broken promises."""
@@ -383,7 +400,9 @@ class _ConformanceCheck:
             unconfirmed=next(iter(unconfirmed), None),
             unresolved=tuple(each for each in self._witnesses if each.stopped_by is not None),
             suspected=tuple(each.rule.id for each in self._potential[len(self._witnesses) :]),
-            other_failures=len(list(self._node.failures)[MOST_FAILURES:]),
+            other_failures=self._other_failures,
+            growth=self._searches.growth,
+            tests_older_terms=self._tests_older_terms,
             local_states=self._table.states,
             adapter_calls=self._learner.calls,
         )

@@ -89,6 +89,10 @@ class Learner:
         self._remote = remote
         self._workers = workers
 
+    def limit_to(self, max_steps: int) -> None:
+        """End the learning after ``max_steps`` more steps of the adapter."""
+        self.max_steps = self._steps_left = max_steps
+
     def can_give(self, key: LocalEvent) -> bool:
         """Whether `step` can answer: the step is in the table, or ``max_steps`` allows learning
         it."""

@@ -19,16 +19,16 @@ states.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field, fields, replace
 from itertools import islice
-from typing import NamedTuple, TypeAlias, cast
+from typing import NamedTuple, cast
 
 from model_check.encoding.messages import AdapterMessage
 from model_check.kernel.node import Node, Outcome
-from model_check.kernel.relaxation import EnabledStep, relaxation
-from model_check.raft.monitored import MonitoredNode, MonitoredState, StepChecker, server_of
+from model_check.raft.monitored import MonitoredNode, StepChecker, server_of
 from model_check.stepped.confirming.step import in_core_terms, monitored_step, outcome_of
+from model_check.stepped.exploring.evidence_walk import EvidenceStep, EvidenceWalk, NumberedSteps
 from model_check.stepped.exploring.learnt_node import LearntNode
 from model_check.stepped.exploring.table import LocalEvent, Table
 from model_check.stepped.protocol.observed import (
@@ -45,7 +45,6 @@ from raft_ref import NodeId, NodeState, Output, Receive
 from spec.monitor.checker import RuleChecker
 from spec.observation.evidence import Evidence
 from spec.observation.held import Held, held_after, merged_arrival
-from spec.property_forms import Step
 from spec.rule_forms import Mismatch, NotDecidable, Rule
 from spec.rules import TIMER_RULES
 
@@ -53,8 +52,6 @@ SINGLE_PASS = 4
 """A pass with all evidence is given up after a quarter of the steps that separate passes need."""
 MOST_REPEATS = 2
 """The limit on a pass with all evidence, as a multiple of the steps in the table."""
-
-_LearntStep: TypeAlias = Step[NodeState, AdapterEvent, AdapterOutput]
 
 
 class PotentialViolation(NamedTuple):
@@ -138,21 +135,26 @@ def check_rules(
     groups = defaultdict[frozenset[str], list[Rule]](list)
     for rule in judged:
         groups[checker.profile.evidence_for(rule)].append(rule)
+    numbered = NumberedSteps(node, table)
     # A state mostly determines its evidence, and then a single pass is cheapest. Otherwise the
     # combinations of all evidence are too many, and each group of rules whose evidence varies gets
     # a pass with only what it needs. The other groups try again to share a pass.
     while groups:
         rest = [rule for rules in groups.values() for rule in rules]
         most = min(len(table) * len(groups) // SINGLE_PASS, len(table) * MOST_REPEATS)
-        steps = [*islice(_monitored_steps(node, table, checker, rest, deadline), most + 1)]
-        if len(steps) <= most:
-            _check(steps, rest, StepChecker(node.count, checker), result, deadline)
+        shared = EvidenceWalk(numbered, monitored_node(node, rest, checker))
+        steps = _walked(shared, deadline, most + 1)
+        if steps <= most:
+            _check(shared.distinct, rest, StepChecker(node.count, checker), result, deadline)
+            result.steps += steps
             break
-        varying = _varying_evidence(steps)
+        varying = _varying_evidence(shared)
         for names in [names for names in groups if names & varying] or [*groups]:
             rules = groups.pop(names)
-            own = _monitored_steps(node, table, checker, rules, deadline)
-            _check(own, rules, StepChecker(node.count, checker), result, deadline)
+            own = EvidenceWalk(numbered, monitored_node(node, rules, checker))
+            steps = _walked(own, deadline)
+            _check(own.distinct, rules, StepChecker(node.count, checker), result, deadline)
+            result.steps += steps
     result.violations.sort(key=lambda violation: binding.index(violation.rule))
     # A server may hold requests that arrive early, and handle them later together with another.
     # That looks like a violation, so check again, with each such group *merged* into one arrival.
@@ -187,36 +189,29 @@ def _merged_arrivals(table: Table, deadline: Deadline) -> dict[LocalEvent, Recei
     return {key: arrival for key, arrival in arrivals.items() if arrival}
 
 
-def _monitored_steps(
-    node: LearntNode, table: Table, checker: RuleChecker, rules: Sequence[Rule], deadline: Deadline
-) -> Iterator[_LearntStep]:
-    """Each step of ``table``, with each value of the evidence for ``rules`` that may precede it."""
-
-    def is_known(possible: EnabledStep[NodeState, AdapterEvent]) -> bool:
-        number, state, event = possible
-        return (number, cast(ObservedState, server_of(state)).as_reported, event) in table
-
-    for move in relaxation(monitored_node(node, rules, checker), is_known):
+def _walked(walk: EvidenceWalk, deadline: Deadline, most: int | None = None) -> int:
+    """Take the steps of ``walk``, but no more than ``most``. Return their number."""
+    steps = 0
+    for _ in islice(walk.walk(), most):
         deadline.check()
-        if move.outcome.failure is None:
-            yield Step(move.node, move.before, move.event, move.outcome.state, move.outcome.outputs)
+        steps += 1
+    return steps
 
 
-def _varying_evidence(steps: Iterable[_LearntStep]) -> set[str]:
+def _varying_evidence(walk: EvidenceWalk) -> set[str]:
     """The variables of the evidence that have several values in one state of a server."""
-    first: dict[tuple[NodeId, NodeState], Evidence] = {}
     names = [variable.name for variable in fields(Evidence)]
-    varying = set[str]()
-    for node, state in {(step.node, cast(MonitoredState, step.after)) for step in steps}:
-        other = first.setdefault((node, state.server), state.evidence)
-        varying.update(
-            name for name in names if getattr(other, name) != getattr(state.evidence, name)
-        )
-    return varying
+    return {
+        name
+        for first, *others in walk.evidence_by_state()
+        for other in others
+        for name in names
+        if getattr(other, name) != getattr(first, name)
+    }
 
 
 def _check(
-    steps: Iterable[_LearntStep],
+    steps: Iterable[EvidenceStep],
     rules: Sequence[Rule],
     checker: StepChecker,
     result: RuleCheck,
@@ -226,7 +221,6 @@ def _check(
     for learnt in steps:
         deadline.check()
         step = in_core_terms(learnt)
-        result.steps += 1
         for rule in rules:
             match checker.verdict(rule, step):
                 case Mismatch() as broken if all(

@@ -100,6 +100,11 @@ class Table(StepReader):
         return len(self._origins)
 
     @property
+    def local_states(self) -> list[tuple[NodeId, ObservedState]]:
+        """Each server with each of its states, in the order in which they were first reached."""
+        return list(self._origins)
+
+    @property
     def messages(self) -> Iterable[AdapterMessage]:
         """Every message that a server sent in some step."""
         return self._messages

@@ -63,6 +63,11 @@ def explore_summary(result: Conformance) -> SearchSummary:
 
 def _advice_if_inconclusive(result: Conformance) -> str:
     stopped_by = result.exploration.stopped_by
+    if result.growth is not None:
+        return (
+            "if that cannot influence the server, leave it out of the fingerprint and the "
+            "payloads; otherwise limit the event, as with --max-heartbeats"
+        )
     if stopped_by is None and result.unresolved:
         stopped_by = result.unresolved[0].stopped_by
     if stopped_by is None and any(isinstance(it, Untested) for it in result.shortfalls):
@@ -85,6 +90,8 @@ def _reason_without_findings(result: Conformance) -> str:
 def _inconclusive_reason(result: Conformance) -> str:
     if result.unconfirmed is not None:
         return f"stopped by {result.exploration.stopped_by}, before a finding could be reproduced"
+    if result.growth is not None and result.exploration.stopped_by is not None:
+        return f"{result.growth}; no violation in what was explored"
     if result.exploration.stopped_by is not None:
         return describe_stop(result.exploration)
     if not (result.unresolved or result.suspected):
@@ -106,6 +113,8 @@ def _notes(result: Conformance) -> Iterator[Note]:
         yield Note(f"{', '.join(result.suspected)} may be broken, too; fix the others first")
     if result.findings:
         yield from notes_on_stop(result.exploration.stopped_by)
+    if result.findings and result.growth is not None:
+        yield Note(str(result.growth))
     yield from notes_on_unconfirmed(result.unconfirmed)
     if result.other_failures:
         yield Note(f"{result.other_failures} more kinds of failed steps are not shown")

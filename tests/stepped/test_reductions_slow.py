@@ -1,0 +1,41 @@
+"""``conform explore --reduce`` against the full search, on the core with its features and bugs."""
+
+from __future__ import annotations
+
+import pytest
+
+from model_check.raft.bounds import Bounds
+from model_check.stepped.protocol.core import COMMAND
+from tests.stepped.test_reductions import EAGER, REDUCE, explored_by, tables  # noqa: F401
+
+pytestmark = pytest.mark.slow("oracle")
+
+PAIR = {"servers": 2, "max_term": 2, "values": 1}
+
+
+@pytest.mark.parametrize(
+    ("options", "bounds"),
+    [
+        ({"noop": "true"}, Bounds(**PAIR, restarts=True, max_restarts=1)),
+        ({"pre_vote": "true", "sticky": "true"}, Bounds(**PAIR, max_log=0)),
+        ({"check_quorum": "true", "transfer": "true"}, Bounds(**PAIR, max_log=0)),
+        ({"snapshots": "true"}, Bounds(**PAIR)),
+        ({"reads": "index"}, Bounds(servers=2, values=1)),
+        ({"reads": "lease", "sticky": "true"}, Bounds(servers=2, values=1)),
+        ({"membership": "single"}, Bounds(values=1, only_timeout=(1,), max_log=2, max_changes=1)),
+        ({"disk": "async"}, Bounds(**PAIR, max_log=0, restarts=True)),
+        ({}, Bounds(servers=5, max_log=0, max_election_timeouts=1)),
+    ],
+)
+def test_every_step_of_a_feature_is_learnt(options, bounds, tables):  # noqa: F811
+    full, reduced = (explored_by(COMMAND, bounds, means, **options) for means in (EAGER, REDUCE))
+    assert full.exploration.verdict == reduced.exploration.verdict == "holds"
+    assert (reduced.verdict, reduced.vacuous) == (full.verdict, full.vacuous)
+    assert [step for step, _ in tables[0].items() if step not in tables[1]] == []
+    print(
+        full.exploration.orbits,
+        reduced.exploration.orbits,
+        len(tables[0]),
+        len(tables[1]),
+        reduced.exploration.notes,
+    )
