@@ -25,9 +25,10 @@ from model_check.simulator.aimed.aim import Aim, AimedSize, AimedStep, Quantity
 from model_check.stepped.protocol.declarations import EVENT_TYPES
 
 SMALL_SHARE = 2.0
-EXAMPLE_SHARE = 4.0
-"""The shares of the runs without a large size, and of those at a number of an example. That of a
-constant is its weight."""
+BATCH_SHARE = 2.0
+EXAMPLE_SHARE = 8.0
+"""The shares of the runs without a large size, of those with the Raft's own batch size, and of
+those at a number of an example. That of any other constant is its weight."""
 UNLIKELY = 0.05
 """The factor for a quantity that the line of a constant does not suggest."""
 NEAR = 2
@@ -66,6 +67,7 @@ _FIELDS: Mapping[Quantity, Sequence[str]] = {
     "batch": ("entry_count",),
 }
 """The fields of an example's state and message that show each quantity."""
+_LIMIT_OF_BATCH = re.compile(r"(?i)batch|window|max_?entries|\[.*:.*\]")
 _LENGTH_OF_COMMAND = re.compile(r"(?i)len\([^)]*(?:command|cmd|data|payload|value)")
 
 
@@ -76,7 +78,10 @@ def aim_of(proof: SizeProof, constants: Sequence[CodeConstant], share: float) ->
     for constant in constants:
         for quantity, factor in quantities_of(constant).items():
             size = AimedSize(quantity, int(constant.value))
-            sizes[size] = max(sizes[size], factor * constant.weight)
+            # A full batch takes paths that no smaller run does, whatever line is at fault.
+            is_limit = quantity == "batch" and _LIMIT_OF_BATCH.search(constant.context)
+            weight = max(constant.weight, BATCH_SHARE) if is_limit else constant.weight
+            sizes[size] = max(sizes[size], factor * weight)
     numbers = {size.value for size in sizes}
     for quantity, number in dict.fromkeys(size for it in examples for size in _sizes_in(it)):
         near = (it for it in sorted(numbers) if abs(it - number) <= NEAR)
@@ -87,6 +92,7 @@ def aim_of(proof: SizeProof, constants: Sequence[CodeConstant], share: float) ->
             # After a refusal, the proof has not seen all comparisons.
             sizes[AimedSize(quantity, value)] += UNRELATED if proof.refusals else UNRELATED / 2
     return Aim(
+        rules=frozenset(goal.rule for goal in proof.failed if goal.rule),
         steps=tuple(dict.fromkeys(map(_step_of, examples))),
         sizes={
             size: share * weight

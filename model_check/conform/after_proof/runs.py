@@ -41,7 +41,7 @@ from spec.monitor.fallbacks import FallbackChoice, fallbacks_for, with_condition
 from spec.monitor.profiles import Profile
 from spec.rules import RULES_BY_ID
 
-SEARCH_SECONDS = 20.0
+SEARCH_SECONDS = 30.0
 """The default time after which the search gives up."""
 SHORTENING_SECONDS = 8.0
 """The time limit on shortening a run."""

@@ -37,8 +37,10 @@ class AimedStep(NamedTuple):
 
 @dataclass(frozen=True, kw_only=True)
 class Aim:
-    """The steps, sizes and commands to try on one cluster."""
+    """The rules, steps, sizes and commands to try on one cluster."""
 
+    rules: frozenset[str] = frozenset()
+    """The ids of the suspected rules."""
     steps: tuple[AimedStep, ...] = ()
     sizes: Mapping[AimedSize, float] = field(default_factory=dict)
     """Each with its share of the time, relative to `small_share`."""

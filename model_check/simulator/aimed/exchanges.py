@@ -6,7 +6,7 @@ asking for the next. A message that is *held back* is not in flight, but may sti
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Sequence
 from itertools import islice, takewhile
 from random import Random
 
@@ -16,7 +16,7 @@ from model_check.simulator.choosers.network import delay
 from model_check.simulator.run import Run, SentMessage
 from model_check.simulator.servers import MessageT
 from model_check.simulator.stabilize import background_work, stabilizing
-from raft_ref import HeartbeatTimeout, Leader, NodeId
+from raft_ref import ElectionTimeout, HeartbeatTimeout, Leader, NodeId, Restart
 from raft_ref.event_kinds import EnvironmentEvent
 
 MOVES_PER_VOTER = 8
@@ -28,6 +28,8 @@ SPARE_MOVES = 12
 """The moves that replication may take beyond that."""
 IDLE_HEARTBEATS = 2
 """The number of heartbeats without any effect on the follower after which replication ends."""
+RESTART_SHARE = 0.25
+"""The share of the leaderships that a restart ends, although a later term could."""
 KEPT_AT_EACH_END = 2
 """The number of the first and of the last events of a burst whose messages may arrive later."""
 
@@ -35,6 +37,17 @@ KEPT_AT_EACH_END = 2
 def leads(run: Run[MessageT], node: NodeId) -> bool:
     """Return whether ``node`` believes that it is the leader."""
     return isinstance(run.states[node - 1].role, Leader)
+
+
+def last_entry(run: Run[MessageT], node: NodeId) -> tuple[int, int]:
+    """Return the term and the index of the last entry of ``node``."""
+    log = run.states[node - 1].log
+    return log.last_term, log.last_index
+
+
+def newest_server(run: Run[MessageT]) -> NodeId:
+    """Return a server with the highest term; if possible, its leader."""
+    return max(run.nodes, key=lambda node: (run.states[node - 1].current_term, leads(run, node)))
 
 
 def kind_of(sent: SentMessage[MessageT]) -> str:
@@ -66,6 +79,24 @@ def dropping(run: Run[MessageT]) -> ChosenMoves[MessageT]:
         yield from holding_back(run)
     else:
         run.links.discard(run.pending)
+
+
+def stepping_down(run: Run[MessageT], node: NodeId, chance: Random) -> ChosenMoves[MessageT]:
+    """End the leadership of ``node``, if it leads. Mostly it learns of a later term, since a
+    restart would also clear what it remembers of its own."""
+    others = [other for other in run.nodes if other != node]
+    if leads(run, node) and others and chance.random() >= RESTART_SHARE:
+        newest = newest_server(run)
+        if newest == node:
+            newest = chance.choice(others)
+            yield from run.moves_for(newest, ElectionTimeout())
+        else:
+            yield from run.moves_for(node, HeartbeatTimeout())
+        news = takewhile(lambda _: leads(run, node), stabilizing(run, (node, newest)))
+        yield from islice(news, MOVES_PER_VOTER)
+        yield from holding_back(run)
+    if leads(run, node):
+        yield from run.moves_for(node, Restart())
 
 
 def election(
@@ -103,9 +134,3 @@ def _replication(run: Run[MessageT], leader: NodeId, follower: NodeId) -> Chosen
 def _progress(run: Run[MessageT], node: NodeId) -> tuple[int, int, int, int]:
     state = run.states[node - 1]
     return state.current_term, state.log.last_term, state.log.last_index, state.commit_index
-
-
-def old_messages(run: Run[MessageT]) -> Iterator[SentMessage[MessageT]]:
-    """Yield the messages that may arrive late or again."""
-    yield from run.delivered
-    yield from run.delayed

@@ -7,7 +7,7 @@ preparation before the value is reached, such as an election or a conflict, whic
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping, Sequence
 from itertools import islice, takewhile
 from random import Random
 from typing import Generic
@@ -31,16 +31,22 @@ from model_check.simulator.stabilize import background_work, stabilizing
 from raft_ref import AppendEntries, HeartbeatTimeout, NodeId, Restart
 from raft_ref.event_kinds import EnvironmentEvent
 
-MOST_BELOW = 4
-"""The greatest distance below the size at which the run is copied."""
+_DISTANCES: Mapping[Quantity, Sequence[int]] = {
+    "term": (0, 1, 1, 1, 2, 2, 2, 3, 3, 3, 4, 5),
+    "index": (0, 1, 1, 1, 1, 2, 2, 3),
+}
+_DISTANCES_OF_COUNTS = 0, 1, 1, 2, 2, 3, 4
+"""The distances below the size at which the run is copied, each as often as it should be used."""
 
 
 class ClusterGrowth(Generic[MessageT]):
     """Chooses the moves by which the new ``run`` grows. The server of ``step`` gets its role."""
 
     def __init__(self, run: Run[MessageT], step: AimedStep, chance: Random) -> None:
-        self.prefixes: list[Run[MessageT]] = []
-        """The copies of the run, the largest last."""
+        self.below: list[Run[MessageT]] = []
+        """Copies of the run at and a little below the size, to draw from."""
+        self.above: Run[MessageT] | None = None
+        """A copy just above the size, if that was reached."""
         self._run: Run[MessageT] = run
         self._step = step
         self._chance = chance
@@ -57,7 +63,8 @@ class ClusterGrowth(Generic[MessageT]):
         yield from election(run, self._leader, self._followers, self._chance)
         if not leads(run, self._leader):
             return
-        first_copied = size.value - MOST_BELOW
+        distances = _DISTANCES.get(size.quantity, _DISTANCES_OF_COUNTS)
+        first_copied = size.value - max(distances)
         missing = first_copied - self._value(size.quantity) if size.quantity == "index" else 1
         yield from self._commit(max(missing, 1))
         if size.quantity not in ("index", "term"):
@@ -67,11 +74,12 @@ class ClusterGrowth(Generic[MessageT]):
         grow = self._growth(size.quantity)
         while (value := self._value(size.quantity)) <= size.value:
             if value >= first_copied:
-                self.prefixes.append(run.copy())
+                self.below += [run.copy()] * distances.count(size.value - value)
             yield from grow()
             yield from dropping(run)
             if self._value(size.quantity) == value:
                 return
+        self.above = run.copy()
 
     def _value(self, quantity: Quantity) -> int:
         states = self._run.states

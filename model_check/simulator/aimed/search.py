@@ -15,26 +15,33 @@ from random import Random
 from typing import Generic, NamedTuple
 
 from model_check.simulator.aimed.aim import Aim, AimedSize, AimedStep
+from model_check.simulator.aimed.disturbances import Disturbances
 from model_check.simulator.aimed.growth import ClusterGrowth
 from model_check.simulator.aimed.leaderships import RandomLeaderships
+from model_check.simulator.aimed.scenarios import LEAST_SERVERS, Scenarios
 from model_check.simulator.chooser import ChosenMoves
 from model_check.simulator.guided.search import GuidedSearch
 from model_check.simulator.run import Run
 from model_check.simulator.servers import MessageT, Servers
+from raft_ref import Restart
 
-ENTRIES_PER_STEP = 60
+ENTRIES_PER_STEP = 150
 """The length of a log at which a step costs twice the usual work: each reply has the whole log."""
 REPEATED_SHARE = 0.3
 """The work of a step that is only repeated to resume a run, and so is not checked."""
-LEADERSHIPS = 2, 3, 3, 4, 5
-"""The numbers of leaderships in a trial."""
-MOVES_PER_LEADERSHIP = 100
-MOST_EXTRA_LEADERSHIPS = 5
-"""A trial gets a further leadership for every so many moves of its prefix, up to this number. That
-makes resuming the prefix worth its cost."""
+SCENARIO_SHARE = 0.65
+"""The share of the trials that follow a scenario, and not random leaderships."""
+SCENARIO_SCALES = 0, 0, 0.3, 1
+"""The factors on the rates of disturbances in a scenario, which they may spoil."""
+ABOVE_SHARE = 0.25
+"""The share of the trials that begin above the size, for a bug that shows from there on."""
+MOVES_PER_PART = 100
+MOST_PARTS = 5
+"""Such a trial gets a further scenario or series of leaderships for every so many moves of its
+prefix, up to this number. That makes resuming the prefix worth its cost."""
 GUIDED_SHARE = 0.3
 """The share of the coverage-guided search among the small runs. It knows every feature and event,
-also those that no leadership has."""
+also those that no other trial has."""
 GUIDED_STEPS = 1_000
 """The number of its steps in one trial."""
 
@@ -75,8 +82,8 @@ class _GuidedTrials(_Strategy[MessageT], GuidedSearch[MessageT]):
         return self.violating_run(self.coverage.steps + self.coverage.skipped + GUIDED_STEPS)
 
 
-class _LeadershipTrials(_Strategy[MessageT]):
-    """Random leaderships, in a cluster that is new or has grown to about a ``size``."""
+class _AimedTrials(_Strategy[MessageT]):
+    """Scenarios and random leaderships, in a cluster that is new or has about this ``size``."""
 
     def __init__(
         self,
@@ -88,7 +95,7 @@ class _LeadershipTrials(_Strategy[MessageT]):
     ) -> None:
         has_entries = size is not None and size.quantity in ("index", "batch")
         value = size.value if size else 0
-        super().__init__(share, _work_of(value, value if has_entries else 0) / 2)
+        super().__init__(share, _work_of(value, value if has_entries else 0) / 3)
         self._servers: Servers[MessageT] = cluster.servers
         self._aim = cluster.aim
         self._chance = Random(f"{seed} {size}")  # noqa: S311 - no secret
@@ -96,19 +103,33 @@ class _LeadershipTrials(_Strategy[MessageT]):
         self._batch = value if size and size.quantity == "batch" else 0
         self._growing_to = None if self._batch else size
         """The size for which prefixes are still to be built."""
-        self._prefixes: Sequence[Run[MessageT]] = [Run(self._servers)]
+        self._above: Run[MessageT] = Run(self._servers)
+        self._below: Sequence[Run[MessageT]] = ()
 
     def trial(self) -> Run[MessageT] | None:
         """Build the prefixes if there are none yet, and otherwise continue one of them."""
         if size := self._growing_to:
             self._growing_to = None
             return self._grown(size)
-        run = self._chance.choice(self._prefixes).resume()
+        is_above = not self._below or self._chance.random() < ABOVE_SHARE
+        run = (self._above if is_above else self._chance.choice(self._below)).resume()
+        parts = min(1 + len(run.moves) // MOVES_PER_PART, MOST_PARTS) if is_above else 1
         self.work += REPEATED_SHARE * _work_of(len(run.moves), _longest_log(run))
-        extra = min(len(run.moves) // MOVES_PER_LEADERSHIP, MOST_EXTRA_LEADERSHIPS)
-        number = self._chance.choice(LEADERSHIPS) + self._chance.randint(0, extra)
-        chooser = RandomLeaderships(run, self._aim, self._chance, self._batch)
-        return self._taken(run, chooser.moves(number))
+        return self._taken(run, self._continuation(run, parts))
+
+    def _continuation(self, run: Run[MessageT], parts: int) -> ChosenMoves[MessageT]:
+        chance = self._chance
+        for _ in range(parts):
+            is_scenario = len(run.nodes) >= LEAST_SERVERS and chance.random() < SCENARIO_SHARE
+            scale = chance.choice(SCENARIO_SCALES) if is_scenario else 1
+            disturbances = Disturbances(run, self._aim, chance, batch=self._batch, scale=scale)
+            if is_scenario:
+                yield from Scenarios(run, disturbances, chance).moves(self._aim.rules)
+            else:
+                yield from RandomLeaderships(run, disturbances, chance).moves()
+            # Only a restart shows what a server has failed to store.
+            for node in run.nodes:
+                yield from run.moves_for(node, Restart())
 
     def _grown(self, size: AimedSize) -> Run[MessageT] | None:
         run = Run(self._servers).resume()
@@ -116,9 +137,10 @@ class _LeadershipTrials(_Strategy[MessageT]):
         growth = ClusterGrowth(run, step, self._chance)
         self.work = 0
         violating = self._taken(run, growth.moves_to(size))
-        self._prefixes = growth.prefixes
-        if not self._prefixes:
+        if growth.above is None:
             self.work = inf
+        else:
+            self._above, self._below = growth.above, growth.below
         return violating
 
     def _taken(self, run: Run[MessageT], moves: ChosenMoves[MessageT]) -> Run[MessageT] | None:
@@ -153,7 +175,7 @@ class AimedSearch(Generic[MessageT]):
             small = cluster.aim.small_share
             shares = (None, small * (1 - GUIDED_SHARE)), *cluster.aim.sizes.items()
             self._strategies += (
-                _LeadershipTrials(cluster, size, share, seed, before_each) for size, share in shares
+                _AimedTrials(cluster, size, share, seed, before_each) for size, share in shares
             )
             guided = _GuidedTrials(cluster.servers, small * GUIDED_SHARE, seed, before_each)
             self._strategies.append(guided)
