@@ -1,15 +1,18 @@
-"""``conform explore --reduce`` against the full search, on the core with its features and bugs."""
+"""``conform explore --reduce`` against the full search, and through Figure 8."""
 
 from __future__ import annotations
 
 import pytest
 
+from model_check.cli.main import run
 from model_check.raft.bounds import Bounds
 from model_check.stepped.protocol.core import COMMAND
 from tests.stepped.test_reductions import EAGER, REDUCE, explored_by, tables  # noqa: F401
+from tests.support.tinyraft import write_tinyraft
 
 pytestmark = pytest.mark.slow("oracle")
 
+FOUR_TERMS = ["conform", "explore", "--max-term", "4", "--values", "1", "--reduce"]
 PAIR = {"servers": 2, "max_term": 2, "values": 1}
 
 
@@ -39,3 +42,15 @@ def test_every_step_of_a_feature_is_learnt(options, bounds, tables):  # noqa: F8
         len(tables[1]),
         reduced.exploration.notes,
     )
+
+
+def test_four_terms_of_tinyraft_are_explored(tmp_path):
+    limits = ["--max-states", "2000000", "--max-memory", "4"]
+    assert run([*FOUR_TERMS, *limits, "--", *write_tinyraft(tmp_path)]) == 0
+
+
+def test_figure_8_loses_its_entry_in_tinyraft(tmp_path, capsys):
+    assert run([*FOUR_TERMS, "--", *write_tinyraft(tmp_path, "older-term")]) == 1
+    said = capsys.readouterr().out
+    assert "violates: LeaderCompleteness" in said
+    assert "COMMIT-CURRENT-TERM" in said
