@@ -71,6 +71,10 @@ class ProbedBuild(ABC):
         """Return the adapter's files that are protocol code, as no Raft was found outside them."""
         return ()
 
+    def only_drives_the_raft(self, file: str) -> bool:
+        """Return whether ``file`` is only the adapter of a Raft that is a dependency."""
+        return False
+
     def sources_of(self, base: BuiltBase) -> Mapping[str, str] | None:
         """Return the files of ``base`` to compare with the `table`; None if they are unknown."""
         own = base.sources(self.language)

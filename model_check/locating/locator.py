@@ -97,7 +97,10 @@ class Locator:
         return self._rankings[passing]
 
     def _may_be_named(self, function: SourceFunction, code: CodeFilter) -> bool:
-        """Whether ``code`` admits the function, or it has changed in a build of only the Raft."""
+        """Whether ``code`` admits the function, or it has changed in a build of only the Raft.
+        The adapter of a dependency has all the words of Raft, and would take most places."""
+        if self.build.only_drives_the_raft(function.file):
+            return function in self.changed
         is_changed_raft = function in self.changed and self.build.has_only_the_raft
         return code(function.file, function.name) or is_changed_raft
 

@@ -16,6 +16,7 @@ from tests.support import projects
 from tests.support.partial_plans import use_only
 from tests.support.planted import compared_report, line_of, plant, replayed_report
 from tests.support.projects import COMMAND, RAFT, VOTES_TWICE, commit, project_file, write
+from tests.support.tinyraft import write_tinyraft
 
 repository, raft_ref = projects.repository, projects.raft_ref
 pytestmark = pytest.mark.usefixtures("repository")
@@ -86,6 +87,17 @@ def test_a_dependency_in_any_folder_is_not_named():
 
 
 @pytest.mark.expensive
+def test_a_raft_that_pip_has_installed_is_named_and_its_adapter_is_not():
+    write_tinyraft(Path())
+    write({"tinyraft-1.dist-info/RECORD": "tinyraft.py,,\n"})
+    Path("adapter.py").rename("driver.py")  # the tests load any adapter.py into their own process
+    line = plant("tinyraft.py", "n.vote in (None, m.src) and ", "")
+    (location,) = replayed_report("--", sys.executable, "driver.py")["locations"]
+    assert {each["file"] for each in location["functions"]} == {"tinyraft.py"}
+    assert any(abs(each["line"] - line) <= 1 for each in location["functions"])
+
+
+@pytest.mark.expensive
 def test_an_answer_without_a_place_says_why(raft_ref, monkeypatch):
     monkeypatch.setattr("model_check.locating.ranking.FunctionRanking.suspects", lambda *_: [])
     write({"adapter.py": VOTES_TWICE, "run.txt": projects.TWO_VOTES})
@@ -95,7 +107,7 @@ def test_an_answer_without_a_place_says_why(raft_ref, monkeypatch):
 
 def test_locating_ends_with_the_budget(raft_ref, monkeypatch):
     monkeypatch.setattr(
-        "model_check.building.loaders.command.probed_script", lambda *_: time.sleep(600)
+        "model_check.building.loaders.command.probed_script", lambda *_, **__: time.sleep(600)
     )
     monkeypatch.setattr(locations, "Deadline", lambda *_: Deadline(0))
     write({"adapter.py": VOTES_TWICE, "run.txt": projects.TWO_VOTES})

@@ -27,10 +27,15 @@ class _ScriptTarget(CommandTarget):
 
     has_sources: bool = True
 
-    def probed(self, settings: Adapter, session: BuildSession) -> ProbedBuild:
+    def probed(
+        self, settings: Adapter, session: BuildSession, *, is_for_search: bool = True
+    ) -> ProbedBuild:
         adapter = replace(settings, command=self.words)
         return session.once(
             (self, "probes"),
             "a tracer for the adapter",
-            lambda: probed_script(adapter, session.scratch()),
+            lambda: probed_script(adapter, session.scratch(), is_for_search=is_for_search),
         )
+
+    def probed_for_locating(self, settings: Adapter, session: BuildSession) -> ProbedBuild:
+        return self.probed(settings, session, is_for_search=False)

@@ -8,7 +8,7 @@ The base and the probes are built in `copies`. `relocation` keeps a copy from us
 and `installs` from replacing the original's programs. `omissions` keeps a copy small, and
 `dependencies` adds what Git ignores. `cargo_outputs` keeps what Cargo has compiled in a copy, and
 nowhere else. `python_imports` makes Python import from the copy, and `go_dependency` adds a Raft
-that is a Go dependency to it.
+that is a Go dependency to it. `installed_raft` finds a Python Raft that pip has installed.
 
 `threads` prepares the build of a Go Raft that owns its threads. `scaffold/` writes the files of a
 new project.

@@ -42,6 +42,7 @@ from model_check.building.projects.dependencies import (
 from model_check.building.projects.file import PROJECT_FILE, Project
 from model_check.building.projects.go_dependency import with_raft_modules
 from model_check.building.projects.go_modules import adapter_manifest
+from model_check.building.projects.installed_raft import installed_raft
 from model_check.building.projects.omissions import Omissions
 from model_check.building.projects.probed_build import ProbedProject
 from model_check.building.projects.protocol_code import SUFFIXES
@@ -71,8 +72,9 @@ _OWN_FOLDERS = {
 } | {SOURCES.resolve()}
 
 
-def probed_script(adapter: Adapter, scratch: Path) -> ProbedProject:
+def probed_script(adapter: Adapter, scratch: Path, *, is_for_search: bool) -> ProbedProject:
     """Return the adapter of a `python_program` with probes. ``scratch`` must outlast its use.
+    Unless it ``is_for_search``, a Raft that is an installed package gets probes too.
 
     Raises:
         TargetError: if it does not start with them.
@@ -80,7 +82,8 @@ def probed_script(adapter: Adapter, scratch: Path) -> ProbedProject:
     program = python_program(adapter.command)
     assert program is not None
     root = Path.cwd() if program.is_relative_to(Path.cwd()) else program.parent
-    return _traced(adapter, repository_root(program.parent) or root, {}, scratch)
+    root = repository_root(program.parent) or root
+    return _traced(adapter, root, {}, scratch, is_for_search=is_for_search)
 
 
 def probed_project(
@@ -94,7 +97,7 @@ def probed_project(
     """Return the ``adapter`` of ``project`` with probes. ``scratch`` must outlast its use.
 
     Unless it ``is_for_search``, Rust is not optimised: that would take longer than the few runs
-    that locate a finding. For those runs, a Raft that is a Go dependency gets probes too.
+    that locate a finding. For those runs, a Raft that is a dependency gets probes too.
 
     Raises:
         TargetError: if its language has no probes, or it does not build or start with them.
@@ -103,10 +106,10 @@ def probed_project(
     tree = project_tree(project, omissions)
     language = language_of(project, tree)
     sources = sources_in(tree, language)
-    dependencies = dict[str, str]()
     if language == "python":
-        probed = _traced(adapter, project.root, sources, scratch)
+        probed = _traced(adapter, project.root, sources, scratch, is_for_search=is_for_search)
     else:
+        dependencies = dict[str, str]()
         purpose = "with probes, which record the code that runs"
         say(f"building a copy of the project {purpose}{omissions.note}")
         name = "probes"
@@ -139,10 +142,11 @@ def probed_project(
             return built
 
         probed = with_dependencies_if_needed(project, edited, attempt, say)
+        probed = replace(probed, dependency_files=dependencies.keys())
     named = adapter_files(project, tree) if project.table.adapter_files else ()
     # Sources from outside the project's tree, such as those of that dependency.
     shared = {file: text for file, text in probed.table.sources.items() if file not in tree}
-    probed = replace(probed, shared_sources=shared, dependency_files=dependencies.keys())
+    probed = replace(probed, shared_sources=shared)
     return replace(probed, adapter_files=named, declared=project.table.protocol_code)
 
 
@@ -269,14 +273,17 @@ def python_program(command: Sequence[str]) -> Path | None:
     return None
 
 
-def _traced(adapter: Adapter, root: Path, known: Mapping[str, str], scratch: Path) -> ProbedProject:
+def _traced(
+    adapter: Adapter, root: Path, known: Mapping[str, str], scratch: Path, *, is_for_search: bool
+) -> ProbedProject:
     """Return a Python adapter that traces the ``known`` sources, and the user's other files that it
     loads at its start or that lie beside those."""
     tracer = PythonTracer(scratch)
     command = tracer.command(adapter.command)
     remedy = "Python must inherit PYTHONPATH, and run without -E, -I and -S"
     _start(adapter, command, remedy)
-    if not (folders := {path.parent for path in tracer.loaded_files()}):
+    loaded = tracer.loaded_files()
+    if not (folders := {path.parent for path in loaded}):
         raise TargetError(f"the adapter does not load raft-ref's probes: {remedy}")
     names = {(root / name).resolve(): name for name in known}
     # An installed copy of a source is recognized by its file name and its text.
@@ -289,10 +296,14 @@ def _traced(adapter: Adapter, root: Path, known: Mapping[str, str], scratch: Pat
                 names[path] = original
             elif not is_installed(str(path)) and handwritten({name: text}):
                 names[path] = name
+    others = (path for path in loaded - names.keys() if _may_be_the_users(path.parent))
+    installed = () if is_for_search else installed_raft(others, own=loaded & names.keys())
+    dependency = {path: os.path.relpath(path, root) for path in installed}
     return ProbedProject(
         language="python",
         command=command,
-        table=tracer.watch(names),
+        table=tracer.watch(names | dependency),
+        dependency_files={*dependency.values()},
         root=root,
         python_command=adapter.command,
         python_files=names,

@@ -17,7 +17,7 @@ from model_check.building.errors import TargetError
 from model_check.building.go import Go
 from model_check.building.probed import Blocks, CodeFilter, ProbedBuild
 from model_check.building.projects.protocol_code import ProjectCode, project_code
-from model_check.building.protocol_code import ProtocolCode
+from model_check.building.protocol_code import ProtocolCode, is_adapter
 from model_check.building.stacks import project_stack
 from model_check.findings.location import CodePlace
 
@@ -48,6 +48,11 @@ class ProbedProject(ProbedBuild):
     def counted_adapter(self, hit: Iterable[int]) -> Sequence[str]:
         """Return the adapter's files that are protocol code."""
         return self._code(hit).counted_adapter
+
+    def only_drives_the_raft(self, file: str) -> bool:
+        """Return whether ``file`` is the adapter of a Python Raft that is an installed package."""
+        is_installed = bool(self.python_command and self.dependency_files)
+        return is_installed and is_adapter(self.table.sources.get(file, ""))
 
     def stack(self, printed: str, code: CodeFilter) -> list[CodePlace]:
         """Return the frames in ``code``, however the user's build prints their paths."""
