@@ -77,7 +77,7 @@ class _ExecutedLines:
     """The lines of ``build`` that are in the executed ``blocks``."""
 
     def __init__(self, build: ProbedBuild, blocks: frozenset[int]) -> None:
-        self._table = build.table
+        self._build = build
         self._names = {(build.root / name).resolve(): name for name in build.table.sources}
         self._code = build.suspect_code(blocks)
         # A block spans the blocks inside it, so each line belongs to the last block that has it.
@@ -93,12 +93,13 @@ class _ExecutedLines:
         file = self._names.get(Path(line.file).resolve(), "")
         if (file, line.number) not in self._lines:
             return None
-        function = self._table.function_at(file, line.number)
+        function = self._build.table.function_at(file, line.number)
         return CodePlace(name=function.name, file=file, line=line.number) if function else None
 
     def is_of_raft(self, place: CodePlace) -> bool:
         """Return whether ``place`` is in the Raft itself, and not in its adapter."""
-        return self._code(place.file, place.name)
+        is_adapter = self._build.only_drives_the_raft(place.file)
+        return self._code(place.file, place.name) and not is_adapter
 
 
 def _reason(constant: CodeConstant) -> str:

@@ -1,0 +1,151 @@
+"""A failed proof becomes a run with the faulty line, unless the Raft is correct."""
+
+from __future__ import annotations
+
+import pytest
+
+from model_check.cli.main import run as raft_ref
+from model_check.conform.after_proof import runs
+from model_check.conform.after_proof.aims import aim_of
+from model_check.conform.after_proof.constants import constants_of
+from model_check.proof.adapter.result import (
+    CodeLine,
+    ExampleStep,
+    FailedGoal,
+    Refusal,
+    SizeProof,
+    Threshold,
+)
+from model_check.simulator.aimed.aim import AimedSize
+from model_check.stepped.schedules.writer import schedule_text
+from tests.support.failed_proofs import edit_tinyraft, failed_goal, outcome_for
+from tests.support.tinyraft import write_tinyraft
+
+SOURCE = """\
+LIMIT = 1 << 7
+def store(node, command):
+    if node.term & (LIMIT - 1) == 0 and command == "flush":
+        return node.log[:20]
+    return node.beats % 500, "follower", 2
+"""
+
+
+def aim_for(proof):
+    return aim_of(proof, constants_of(proof), share=1)
+
+
+def likeliest(aim, count=1):
+    return sorted(aim.sizes, key=aim.sizes.get, reverse=True)[:count]
+
+
+@pytest.fixture
+def source(tmp_path):
+    (path := tmp_path / "node.py").write_text(SOURCE)
+    return str(path)
+
+
+def test_a_refused_line_gives_its_constants(source):
+    aim = aim_for(SizeProof("", 3, refusals=(Refusal("", "", CodeLine(source, 3, "store")),)))
+    assert likeliest(aim, 2) == [AimedSize("term", 127), AimedSize("batch", 20)]
+    assert AimedSize("heartbeats", 500) in aim.sizes
+    assert aim.commands == ("flush",)
+
+
+def test_a_threshold_counts_although_the_example_is_small(source):
+    line = CodeLine(source, 5, "store")
+    proof = SizeProof(
+        "",
+        3,
+        failed=(failed_goal("COMMIT-QUORUM", line, current_term=1),),
+        thresholds=(Threshold(500, ("node.beats",), line), Threshold(10**6, ("node.term",), line)),
+    )
+    aim = aim_for(proof)
+    assert AimedSize("heartbeats", 500) in likeliest(aim, 2)
+    assert max(size.value for size in aim.sizes) < 10**6
+
+
+@pytest.mark.parametrize(
+    ("state", "fields", "expected"),
+    [
+        ({"current_term": 777, "log_length": 1}, {"n.term": "777"}, AimedSize("term", 777)),
+        ({"current_term": 1, "log_length": 300}, {"n.nxt[2]": "301"}, AimedSize("index", 300)),
+        ({"current_term": 1}, {"n.hidden": "90", "n.name": "x"}, AimedSize("heartbeats", 90)),
+    ],
+)
+def test_the_large_number_of_an_example_comes_first(state, fields, expected):
+    example = ExampleStep(1, "heartbeat_timeout", state, fields)
+    aim = aim_for(SizeProof("", 3, failed=(FailedGoal("APPEND-COMMIT", None, example, ()),)))
+    assert likeliest(aim) == [expected]
+
+
+@pytest.mark.expensive
+def test_a_bug_in_term_41_gets_a_short_run_that_replays_and_its_line(tmp_path, capsys):
+    command = write_tinyraft(tmp_path)
+    line = edit_tinyraft(tmp_path, "m.src) and fresh:", "m.src) and (fresh or n.term > 40):")
+    goal = failed_goal("VOTE-UP-TO-DATE", line, kind="RequestVote", current_term=41)
+    outcome = outcome_for(command, SizeProof("", 3, failed=(goal,)))
+    (cause,) = outcome.causes
+    assert (outcome.status, cause.worst.label) == ("failed", "VOTE-UP-TO-DATE")
+    assert len(cause.worst.run.moments) < 55
+    first = cause.location.functions[0]
+    assert (first.name, first.line) == ("on_ask_vote", line.number)
+    (saved := tmp_path / "run.txt").write_text(schedule_text(outcome.work.setup, cause.worst.run))
+    assert raft_ref(["conform", "replay", str(saved), "--", *command]) == 1
+    assert "violates: VOTE-UP-TO-DATE" in capsys.readouterr().out
+
+
+@pytest.mark.expensive
+def test_a_named_command_is_proposed_and_its_exception_has_a_stack(tmp_path):
+    command = write_tinyraft(tmp_path)
+    header = "def on_submit(n, data):"
+    line = edit_tinyraft(tmp_path, header, f"{header}\n    assert data != 'drop all'")
+    goal = FailedGoal(None, "AssertionError", None, (line,))
+    outcome = outcome_for(command, SizeProof("", 3, failed=(goal,), commands=("drop all",)))
+    (cause,) = outcome.causes
+    assert (outcome.verdict, len(cause.worst.run.moments)) == ("failed-step", 1)
+    assert cause.location.stack[0].line == cause.location.functions[0].line == line.number + 1
+
+
+@pytest.mark.expensive
+def test_a_suspect_counts_only_if_the_run_executes_it(tmp_path):
+    command = write_tinyraft(tmp_path, "old-ballots")
+    executed = edit_tinyraft(tmp_path, "n.ballots | {n.me}", "n.ballots | {n.me}")
+    unused = edit_tinyraft(tmp_path, "retry = max(", "retry = max(")
+    goal = failed_goal("ELECT-QUORUM", kind="RequestVoteReply")
+    proofs = SizeProof("", 3), SizeProof("", 5, failed=(goal,), suspects=(unused, executed))
+    (cause,) = outcome_for(command, *proofs).causes
+    lines = [place.line for place in cause.location.functions]
+    assert len(cause.worst.run.initial) == 5
+    assert executed.number in lines[:3]
+    assert unused.number not in lines
+
+
+@pytest.mark.expensive
+def test_a_harmless_deviation_is_allowed_and_the_search_goes_on(tmp_path, monkeypatch):
+    """The loser of an election clears its vote for itself, which breaks VOTE-ONCE to the letter."""
+    command = write_tinyraft(tmp_path)
+    follows = "    n = replace(n, mode=Mode.FOLLOWER, boss=m.src,"
+    clears = "    n = replace(n, vote=None) if n.mode == Mode.CANDIDATE else n\n"
+    edit_tinyraft(tmp_path, follows, clears + follows)
+    search = runs._RunSearch._violating_run
+
+    def briefly_after_a_deviation(self, setup, stack):
+        if setup.profile.deviations:
+            allowed.extend(deviation.rule.id for deviation in setup.profile.deviations)
+            self._end_of_search.seconds = 1
+        return search(self, setup, stack)
+
+    allowed = []
+    monkeypatch.setattr(runs._RunSearch, "_violating_run", briefly_after_a_deviation)
+    assert outcome_for(command, SizeProof("", 3, failed=(failed_goal("VOTE-ONCE"),))) is None
+    assert "VOTE-ONCE" in allowed
+
+
+def test_a_proof_that_holds_starts_no_adapter():
+    assert outcome_for(("/no/such/adapter",), SizeProof("", 3)) is None
+
+
+def test_an_adapter_that_does_not_start_is_not_a_finding():
+    proof = SizeProof("", 3, refusals=(Refusal("", "", CodeLine("/no.py", 1, "")),))
+    outcome = outcome_for(("/no/such/adapter",), proof)
+    assert (outcome.verdict, outcome.causes) == ("adapter-failed", ())

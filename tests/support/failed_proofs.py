@@ -1,0 +1,46 @@
+"""Plants a bug in tinyraft, and searches for its run as if a proof had failed."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from model_check.building.loaders.command import load_command
+from model_check.building.session import BuildSession
+from model_check.conform.after_proof.runs import runs_for_failed_goals
+from model_check.conform.observer import CheckObserver
+from model_check.conform.options import CheckOptions
+from model_check.conform.stepped import SteppedOutcome
+from model_check.proof.adapter.result import CodeLine, ExampleStep, FailedGoal, SizeProof
+from model_check.stepped.setup import AdapterSetup
+from model_check.support.deadline import Deadline
+
+ENOUGH_SECONDS = 600
+"""A search takes the same runs on any machine, so a test that expects a finding needs no limit."""
+
+
+def edit_tinyraft(folder: Path, old: str, new: str) -> CodeLine:
+    """Replace a text in the Raft that is in ``folder``, and return the first line of the change."""
+    path = folder / "tinyraft.py"
+    source = path.read_text("utf-8")
+    assert source.count(old) == 1, old
+    path.write_text(source.replace(old, new), "utf-8")
+    return CodeLine(str(path), source[: source.index(old)].count("\n") + 1, "")
+
+
+def failed_goal(rule: str, *path: CodeLine, kind: str | None = None, **state: int) -> FailedGoal:
+    """Return a goal that fails when server 2 gets a message of this ``kind`` in this ``state``."""
+    example = ExampleStep(server=2, event="deliver", state=state, fields={}, kind=kind)
+    return FailedGoal(rule, None, example, path)
+
+
+def outcome_for(
+    command: tuple[str, ...], *proofs: SizeProof, seconds: float = ENOUGH_SECONDS
+) -> SteppedOutcome | None:
+    """Return the result of the search on the adapter that ``command`` starts."""
+    options = CheckOptions()
+    with BuildSession() as session:
+        adapter = load_command(command).adapter(options.settings, session)
+        setup = AdapterSetup(adapter=adapter, space=options.space)
+        return runs_for_failed_goals(
+            setup, proofs, session, CheckObserver(), Deadline(), seconds=seconds
+        )
