@@ -18,7 +18,7 @@ from model_check.proof.adapter.result import (
 )
 from model_check.simulator.aimed.aim import AimedSize
 from model_check.stepped.schedules.writer import schedule_text
-from tests.support.failed_proofs import edit_tinyraft, failed_goal, outcome_for
+from tests.support.failed_proofs import edit_tinyraft, failed_goal, line_in_tinyraft, outcome_for
 from tests.support.tinyraft import write_tinyraft
 
 SOURCE = """\
@@ -109,8 +109,8 @@ def test_a_named_command_is_proposed_and_its_exception_has_a_stack(tmp_path):
 @pytest.mark.expensive
 def test_a_suspect_counts_only_if_the_run_executes_it(tmp_path):
     command = write_tinyraft(tmp_path, "old-ballots")
-    executed = edit_tinyraft(tmp_path, "n.ballots | {n.me}", "n.ballots | {n.me}")
-    unused = edit_tinyraft(tmp_path, "retry = max(", "retry = max(")
+    executed = line_in_tinyraft(tmp_path, "n.ballots | {n.me}")
+    unused = line_in_tinyraft(tmp_path, "retry = max(")
     goal = failed_goal("ELECT-QUORUM", kind="RequestVoteReply")
     proofs = SizeProof("", 3), SizeProof("", 5, failed=(goal,), suspects=(unused, executed))
     (cause,) = outcome_for(command, *proofs).causes
@@ -118,6 +118,15 @@ def test_a_suspect_counts_only_if_the_run_executes_it(tmp_path):
     assert len(cause.worst.run.initial) == 5
     assert executed.number in lines[:3]
     assert unused.number not in lines
+
+
+@pytest.mark.expensive
+def test_the_condition_that_admits_an_old_acknowledgement_is_named(tmp_path):
+    command = write_tinyraft(tmp_path, "stale-ack")
+    line = line_in_tinyraft(tmp_path, "def on_ack(")
+    goal = failed_goal("COMMIT-QUORUM", kind="AppendEntriesReply")
+    (cause,) = outcome_for(command, SizeProof("", 3, failed=(goal,))).causes
+    assert line.number + 1 in [place.line for place in cause.location.functions[:3]]
 
 
 @pytest.mark.expensive

@@ -18,13 +18,19 @@ ENOUGH_SECONDS = 600
 """A search takes the same runs on any machine, so a test that expects a finding needs no limit."""
 
 
-def edit_tinyraft(folder: Path, old: str, new: str) -> CodeLine:
-    """Replace a text in the Raft that is in ``folder``, and return the first line of the change."""
+def line_in_tinyraft(folder: Path, text: str) -> CodeLine:
+    """Return the only line with ``text`` of the Raft that is in ``folder``."""
     path = folder / "tinyraft.py"
-    source = path.read_text("utf-8")
-    assert source.count(old) == 1, old
-    path.write_text(source.replace(old, new), "utf-8")
-    return CodeLine(str(path), source[: source.index(old)].count("\n") + 1, "")
+    before, _ = path.read_text("utf-8").split(text)
+    return CodeLine(str(path), before.count("\n") + 1, "")
+
+
+def edit_tinyraft(folder: Path, old: str, new: str) -> CodeLine:
+    """Replace a text in that Raft, and return the first line of the change."""
+    line = line_in_tinyraft(folder, old)
+    path = Path(line.file)
+    path.write_text(path.read_text("utf-8").replace(old, new), "utf-8")
+    return line
 
 
 def failed_goal(rule: str, *path: CodeLine, kind: str | None = None, **state: int) -> FailedGoal:

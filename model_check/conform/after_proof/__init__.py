@@ -5,5 +5,6 @@ failed goal may be a state that no run reaches, so only a run shows a bug.
 
 `runs` is the entry point. It gathers the `constants` that the code treats specially, derives `aims`
 from them and from the examples, and gives those to `model_check.simulator.aimed`. A violation is
-shortened and confirmed as in any other check. `lines` then ranks the places to look at.
+shortened and confirmed as in any other check. `lines` then ranks the places to look at, mainly by
+the scores of single `statements`.
 """

@@ -1,9 +1,10 @@
 """Ranks the lines of a Python Raft at which to look for a bug that a proof and a run have shown.
 
-Three rankings are combined, by the sum of their reciprocal ranks:
+Four sources are combined, the first three by the weighted sum of their reciprocal ranks:
 
-- that of `model_check.locating`, which compares the run with passing runs;
+- the ranking of the run's `statements`;
 - the proof's *suspects*, the lines that are most particular to its failing paths;
+- the places of `model_check.locating`, which say what the server has done;
 - the lines with a constant that the shortened run has needed, such as ``term > 100`` for a run that
   ends in term 101.
 
@@ -22,12 +23,14 @@ from msgspec import structs
 from model_check.building.probed import ProbedBuild
 from model_check.conform.after_proof.aims import quantities_of
 from model_check.conform.after_proof.constants import CodeConstant
+from model_check.conform.after_proof.statements import blocks_by_line, ranked_statements
 from model_check.encoding.messages import understood
 from model_check.findings.location import CauseLocation, CodePlace
 from model_check.kernel.actions import Deliver, Occur
 from model_check.locating.locator import MOST_FUNCTIONS, Evidence, Locator
 from model_check.proof.adapter.result import CodeLine
 from model_check.simulator.aimed.aim import Quantity
+from model_check.stepped.confirming.finding import ReplayedViolation
 from model_check.stepped.protocol.observed import AdapterReplay
 from raft_ref import AppendEntries, ClientRequest, HeartbeatTimeout, Restart
 
@@ -36,17 +39,21 @@ LEAST_NEEDED = 8
 MOST_ABOVE = 4
 """The distance by which a shortened run may pass a size that it needs."""
 NEEDED_SCORE = 2.5
-"""The score of a line with a needed constant. The first line of a ranking gets 1."""
+"""The score of a line with a needed constant."""
+STATEMENT_SCORE = 1.0
+SUSPECT_SCORE = 0.4
+FUNCTION_SCORE = 0.3
+"""The scores of the first place of each ranking. The second gets half, and so on."""
 
 
 def combined_location(
     locator: Locator,
     evidence: Evidence,
-    run: AdapterReplay,
+    finding: ReplayedViolation,
     suspects: Sequence[CodeLine],
     constants: Sequence[CodeConstant],
 ) -> CauseLocation:
-    """Return the places for the ``evidence`` of ``run``, given the ``suspects`` and the
+    """Return the places for the ``evidence`` of ``finding``, given the ``suspects`` and the
     ``constants`` of the proof."""
     location = locator.location(evidence)
     if evidence.run is None:
@@ -54,11 +61,20 @@ def combined_location(
     executed = _ExecutedLines(locator.build, frozenset[int]().union(*evidence.run.steps))
     needed = [
         (structs.replace(place, reason=_reason(constant)), NEEDED_SCORE * need)
-        for constant, need in _needs(constants, run)
+        for constant, need in _needs(constants, finding.run)
         if (place := executed.place_of(constant.line))
     ]
-    rankings = location.functions, [*filter(None, map(executed.place_of, suspects))]
-    ranked = ((place, 1 / rank) for it in rankings for rank, place in enumerate(it, start=1))
+    statements = ranked_statements(locator.build.table, evidence, finding)
+    rankings = (
+        (FUNCTION_SCORE, location.functions),
+        (SUSPECT_SCORE, [*filter(None, map(executed.place_of, suspects))]),
+        (STATEMENT_SCORE, [*filter(executed.is_of_raft, statements)]),
+    )
+    ranked = [
+        (place, score / rank)
+        for score, ranking in rankings
+        for rank, place in enumerate(ranking, start=1)
+    ]
     places: dict[tuple[str, int], CodePlace] = {}
     scores = defaultdict[tuple[str, int], float](float)
     for place, score in (*needed, *ranked):
@@ -80,13 +96,9 @@ class _ExecutedLines:
         self._build = build
         self._names = {(build.root / name).resolve(): name for name in build.table.sources}
         self._code = build.suspect_code(blocks)
-        # A block spans the blocks inside it, so each line belongs to the last block that has it.
-        owners = {
-            (probe.file, line): block
-            for block, probe in enumerate(build.table.probes)
-            for line in range(probe.line, probe.last_line + 1)
+        self._lines = {
+            line for line, block in blocks_by_line(build.table).items() if block in blocks
         }
-        self._lines = {line for line, block in owners.items() if block in blocks}
 
     def place_of(self, line: CodeLine) -> CodePlace | None:
         """Return ``line`` with the names that the locator uses; None if it was not executed."""

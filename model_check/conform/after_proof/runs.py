@@ -177,4 +177,4 @@ def _locations(
     locator = Locator(target_of(adapter).probed_for_locating(adapter, session))
     recorder = SteppedRecorder(locator, result.setup, comparison_seconds=LEAST_SECONDS)
     for evidence in recorder.evidence({1: (result.run, result.breach)}):
-        yield combined_location(locator, evidence, result.run, proof.suspects, constants)
+        yield combined_location(locator, evidence, result.findings[0], proof.suspects, constants)
