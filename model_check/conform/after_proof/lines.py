@@ -15,14 +15,15 @@ come before those of its adapter.
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
+from math import sqrt
 from pathlib import Path
 
 from msgspec import structs
 
 from model_check.building.probed import ProbedBuild
 from model_check.conform.after_proof.aims import quantities_of
-from model_check.conform.after_proof.constants import CodeConstant
+from model_check.conform.after_proof.constants import DECISIVE, CodeConstant
 from model_check.conform.after_proof.statements import blocks_by_line, ranked_statements
 from model_check.encoding.messages import understood
 from model_check.findings.location import CauseLocation, CodePlace
@@ -37,7 +38,9 @@ from raft_ref import AppendEntries, ClientRequest, HeartbeatTimeout, Restart
 LEAST_NEEDED = 8
 """A run may reach a smaller size without any need for it."""
 MOST_ABOVE = 4
-"""The distance by which a shortened run may pass a size that it needs."""
+EXCESS_SHARE = 0.05
+"""A shortened run may pass a size that it needs by this distance, and this share of the size. A
+long run is not shortened completely."""
 NEEDED_SCORE = 2.5
 """The score of a line with a needed constant."""
 STATEMENT_SCORE = 1.0
@@ -59,12 +62,8 @@ def combined_location(
     if evidence.run is None:
         return location
     executed = _ExecutedLines(locator.build, frozenset[int]().union(*evidence.run.steps))
-    needed = [
-        (structs.replace(place, reason=_reason(constant)), NEEDED_SCORE * need)
-        for constant, need in _needs(constants, finding.run)
-        if (place := executed.place_of(constant.line))
-    ]
     statements = ranked_statements(locator.build.table, evidence, finding)
+    needed = _needed_places(_needs(constants, finding.run), executed, statements)
     rankings = (
         (FUNCTION_SCORE, location.functions),
         (SUSPECT_SCORE, [*filter(None, map(executed.place_of, suspects))]),
@@ -89,6 +88,26 @@ def combined_location(
     return structs.replace(location, functions=[places[key] for key in best])
 
 
+def _needed_places(
+    needs: Iterable[tuple[CodeConstant, float]],
+    executed: _ExecutedLines,
+    statements: Sequence[CodePlace],
+) -> list[tuple[CodePlace, float]]:
+    """Return the lines of the needed constants with their scores. A batch size may stand in many
+    correct lines, so only the likeliest gets its full score."""
+    ranks = {place: rank for rank, place in enumerate(statements)}
+    scored = [
+        (place, constant, NEEDED_SCORE * sqrt(certainty * constant.weight / DECISIVE))
+        for constant, certainty in needs
+        if (place := executed.place_of(constant.line))
+    ]
+    scored.sort(key=lambda it: (-it[2], ranks.get(it[0], len(ranks))))
+    return [
+        (structs.replace(place, reason=_reason(constant)), score / rank)
+        for rank, (place, constant, score) in enumerate(scored, start=1)
+    ]
+
+
 class _ExecutedLines:
     """The lines of ``build`` that are in the executed ``blocks``."""
 
@@ -96,9 +115,8 @@ class _ExecutedLines:
         self._build = build
         self._names = {(build.root / name).resolve(): name for name in build.table.sources}
         self._code = build.suspect_code(blocks)
-        self._lines = {
-            line for line, block in blocks_by_line(build.table).items() if block in blocks
-        }
+        owners = blocks_by_line(build.table)
+        self._lines = {line for line, block in owners.items() if block in blocks}
 
     def place_of(self, line: CodeLine) -> CodePlace | None:
         """Return ``line`` with the names that the locator uses; None if it was not executed."""
@@ -133,9 +151,10 @@ def _needs(
             yield constant, 1
         elif isinstance(value, int) and value >= LEAST_NEEDED:
             factors = quantities_of(constant)
-            reached = [it for it in factors if value - 1 <= sizes[it] <= value + MOST_ABOVE]
+            largest = value * (1 + EXCESS_SHARE) + MOST_ABOVE
+            reached = [it for it in factors if value - 1 <= sizes[it] <= largest]
             if reached:
-                yield constant, max(factors[quantity] for quantity in reached) ** 0.5
+                yield constant, max(factors[quantity] for quantity in reached)
 
 
 def _sizes_of(run: AdapterReplay) -> dict[Quantity, int]:
