@@ -151,6 +151,58 @@ class SolverSession:
         return output
 
 
+class IncrementalZ3:
+    """A z3 that keeps its terms, while assertions come and go. It is for many small questions, so
+    it uses the C interface, without a Python object for each term."""
+
+    def __init__(self, attempt: Attempt) -> None:
+        import z3
+
+        self._z3 = z3
+        self._solver = z3.SimpleSolver(ctx=z3.Context())
+        self._solver.set("rlimit", attempt.milliseconds * UNITS_PER_MILLISECOND["z3"])
+        self._solver.set("timeout", attempt.milliseconds * PATIENCE)
+        self._solver.set("random_seed", attempt.seed)
+        self._solver.set("arith.solver", 2)  # the older one is the faster here
+        self._context = self._solver.ctx.ref()
+        self._parser = z3.ParserContext(self._solver.ctx)
+        self._parsed: list[Any] = []
+        """It keeps the terms alive."""
+        self.push, self.pop = self._solver.push, self._solver.pop
+
+    def terms(self, commands: str, names: Sequence[str]) -> list[Any]:
+        """The terms with these texts, after some declarations and definitions."""
+        equations = "".join([f"(assert (= {name} {name}))" for name in names])
+        parsed = self._parser.from_string(commands + equations)
+        self._parsed.append(parsed)
+        z3, context = self._z3, self._context
+        found = (z3.Z3_ast_vector_get(context, parsed.vector, it) for it in range(len(names)))
+        return [z3.Z3_get_app_arg(context, each, 0) for each in found]
+
+    def add(self, formulas: Sequence[Any]) -> None:
+        """Assert some of `terms`."""
+        z3 = self._z3
+        together = z3.Z3_mk_and(self._context, len(formulas), (z3.Ast * len(formulas))(*formulas))
+        z3.Z3_solver_assert(self._context, self._solver.solver, together)
+
+    def check(self) -> str:
+        """``sat``, ``unsat`` or ``unknown``."""
+        answer = self._z3.Z3_solver_check(self._context, self._solver.solver)
+        return {1: "sat", -1: "unsat"}.get(answer, "unknown")
+
+    def values(self, terms: Sequence[Any]) -> list[int]:
+        """The values of some of `terms` after ``sat``; 1 and 0 for true and false."""
+        z3, context = self._z3, self._context
+        model = self._solver.model()
+        result = (z3.Ast * 1)()
+        found = []
+        for term in terms:
+            z3.Z3_model_eval(context, model.model, term, True, result)
+            truth = z3.Z3_get_bool_value(context, result[0])
+            found.append(int(truth > 0 if truth else z3.Z3_get_numeral_string(context, result[0])))
+        return found
+
+
 _ANSWERS: dict[tuple[SolverName, Attempt, bytes], str] = {}
 """The answers of `is_unsatisfiable`, by solver, options and SHA-256 of the commands."""
 

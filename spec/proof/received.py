@@ -1,4 +1,4 @@
-"""Proves the facts about an arriving message on which the proof of raft-ref's own Raft relies.
+"""Proves the facts about an arriving message on which the proof of a server's code relies.
 
 There are two proofs. This package shows that servers which obey the rules are safe.
 `model_check.proof` shows that the code of one server, the *core*, obeys the rules, provided that
@@ -24,9 +24,12 @@ from spec.proof.state import PRE
 from spec.proof.step import SymbolicEvent, SymbolicServer
 from spec.proof.vocabulary import (
     APPEND_ENTRIES,
+    LEADER,
     entry_term,
     has_entry_for,
+    is_acknowledgement,
     kind,
+    match_index,
     message_term,
     sent_entry,
 )
@@ -37,15 +40,28 @@ _OF_REQUESTS = (
     "leaders-have-reached-term",
     "bases-are-in-whole-log",
 )
+_IN_LOG = "acknowledgement-is-in-log"
 _NEEDED = {
-    "request-matches-log": ("logs-have-leader-prefixes", "leader-logs-have-leader-prefixes"),
+    "request-matches-log": (
+        *_OF_REQUESTS,
+        "logs-have-leader-prefixes",
+        "leader-logs-have-leader-prefixes",
+    ),
     "request-has-committed-entries": (
+        *_OF_REQUESTS,
         "commit-index-is-known",
         "known-index-is-committed",
         "later-leaders-have-committed-entries",
     ),
+    _IN_LOG: (
+        "sent-acknowledgements-are-matched",
+        "matches-are-in-leader-log",
+        "leader-logs-are-recorded",
+        "lengths-are-nonnegative",
+        "leaders-are-recorded",
+    ),
 }
-"""By fact: the invariants and consequences from which it follows, besides `_OF_REQUESTS`."""
+"""By fact: the invariants and consequences from which it follows."""
 
 
 def of_received(server: SymbolicServer, event: SymbolicEvent) -> dict[str, Expr]:
@@ -73,10 +89,23 @@ def of_received(server: SymbolicServer, event: SymbolicEvent) -> dict[str, Expr]
     }
 
 
+def of_acknowledgement(server: SymbolicServer, event: SymbolicEvent) -> dict[str, Expr]:
+    """A further fact, by name, for a server that does not check the indexes that it is told."""
+    reply = event.message
+    is_current = And(
+        event.is_receipt,
+        is_acknowledgement(reply),
+        Equal(message_term(reply), server.current_term),
+        Equal(server.role, LEADER),
+    )
+    return {_IN_LOG: Implies(is_current, match_index(reply) <= server.log.length)}
+
+
 def received_obligations() -> Iterator[Obligation]:
     """The obligations that the facts hold in every state in which the invariants do."""
     invariants = {each.name: each for each in (*INVARIANTS, *CONSEQUENCES)}
-    for name, fact in of_received(PRE.server(SERVER), EVENT).items():
-        known = {each: invariants[each].formula(PRE) for each in (*_OF_REQUESTS, *_NEEDED[name])}
+    server = PRE.server(SERVER)
+    for name, fact in (of_received(server, EVENT) | of_acknowledgement(server, EVENT)).items():
+        known = {each: invariants[each].formula(PRE) for each in _NEEDED[name]}
         for number, goal in enumerate(subgoals(fact)):
             yield Obligation("lemma", name, "", number, {"delivery": DELIVERY, **known}, goal)

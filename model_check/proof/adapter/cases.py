@@ -1,0 +1,150 @@
+"""Explores the paths of a user's server: for its start, for its `state`, and for each event.
+
+A *case* is one event at all states of one shape, at one server. Its paths are explored under the
+basic candidates alone, so they stay valid while the other candidates are weakened. Some of them
+then cannot be taken from any state with the invariant, which `induction` finds out.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
+from functools import partial
+from typing import Any, NamedTuple
+
+from model_check.proof.adapter.loading import Subject
+from model_check.proof.adapter.names import ServerNames
+from model_check.proof.adapter.shapes import Shape
+from model_check.proof.adapter.steps import take_step
+from model_check.proof.adapter.views import ServerView, server_view, with_view_terms
+from model_check.proof.interpreter.terms import TRUE, Sym, conjunction, disjunction, ite
+from model_check.proof.symbolic.branches import Snapshot, reading_only
+from model_check.proof.symbolic.descriptions import Compound, Constant, Description, Integer, OneOf
+from model_check.proof.symbolic.execution import RUN, ArbitraryError, Path
+from model_check.proof.symbolic.formulas import Replacer, unknown, unknowns_in
+from model_check.proof.symbolic.heap import built, described
+
+COMMAND = OneOf(unknown("command")(), (), may_be_text=True)
+INDEX = Integer(unknown("index")())
+
+
+class Arrival(NamedTuple):
+    """The messages of one shape from one server."""
+
+    source: int
+    kind: str
+    shape: Shape
+
+    @property
+    def payload(self) -> Description:
+        """The shape of the payload."""
+        assert isinstance(self.shape.description, Compound)
+        return self.shape.description.parts[0]
+
+    @property
+    def fields(self) -> Description:
+        """The shape of the `described_fields`."""
+        assert isinstance(self.shape.description, Compound)
+        return self.shape.description.parts[1]
+
+
+@dataclass(frozen=True, slots=True)
+class Case:
+    """An event at all states of a shape."""
+
+    node: int
+    shape: Shape
+    event: str
+    arguments: tuple[Description, ...] = ()
+    arrival: Arrival | None = None
+
+    @property
+    def domain(self) -> Sym:
+        """What holds of the event's arguments by their types."""
+        if self.arrival:
+            return self.arrival.shape.domain
+        return {"propose": COMMAND.domain, "compact": INDEX.term >= 1}.get(self.event, TRUE)
+
+
+def local_cases(subject: Subject, node: int, shape: Shape) -> Iterator[Case]:
+    """The cases of all events but deliveries."""
+    for event in subject.events:
+        if event == "transfer":
+            yield from (Case(node, shape, event, (Constant(each),)) for each in subject.nodes)
+        else:
+            yield Case(
+                node, shape, event, {"propose": (COMMAND,), "compact": (INDEX,)}.get(event, ())
+            )
+
+
+def delivery(node: int, shape: Shape, arrival: Arrival) -> Case:
+    """The case of a message that arrives."""
+    return Case(node, shape, "deliver", (Constant(arrival.source), arrival.payload), arrival)
+
+
+def _paths(assumed: Sym, function: Callable[[], object]) -> list[Path]:
+    """The paths of a function, but for those on which an operation is assumed not to raise."""
+    return [each for each in RUN.paths(assumed, function) if type(each.error) is not ArbitraryError]
+
+
+def start_paths(subject: Subject, node: int) -> list[Path]:
+    """The paths of making a server. The value of each is the description of that server."""
+
+    def start() -> Description:
+        RUN.is_starting = True
+        try:
+            server = subject.start(node)
+        finally:
+            RUN.is_starting = False
+        RUN.share(RUN.written)
+        if "election_timer" in subject.declared["reports"]:
+            RUN.models.called(server.election_timer_was_reset)
+        return described(server)
+
+    return _paths(TRUE, start)
+
+
+def step_paths(subject: Subject, case: Case, assumed: Sym) -> list[Path]:
+    """The paths of a case. The value of each is a `StepResult`."""
+
+    def step() -> Any:
+        server = built(case.shape.description)
+        return take_step(subject, server, case.event, *map(built, case.arguments))
+
+    return _paths(assumed, step)
+
+
+class Shown(NamedTuple):
+    """What `AdapterServer.state` shows of a shape."""
+
+    view: ServerView | None
+    """None if it has no path without an error."""
+    facts: Sym
+    """The conditions of its paths, of which one holds."""
+    failing: list[Path]
+
+    def renamed(self, prefix: str) -> Shown:
+        """The same, with a prefix for the unknowns that its paths have made."""
+        made = [each for each in unknowns_in(self.facts) if each.name.startswith("#")]
+        if not made:
+            return self
+        new = Replacer({it: unknown(prefix + it.name, len(it.domains), it.is_bool) for it in made})
+        return Shown(with_view_terms(self.view, new), new(self.facts), self.failing)
+
+
+def shown(names: ServerNames, node: int, shape: Shape, assumed: Sym) -> Shown:
+    """Run `AdapterServer.state` on a shape."""
+    ranks = {each: names.rank(each, node) for each in names.nodes}
+
+    def show() -> ServerView:
+        server = built(shape.description)
+        with reading_only(Snapshot(server).objects):
+            return server_view(RUN.models.called(server.state), ranks)
+
+    paths = _paths(assumed, show)
+    good = [each for each in paths if not each.error]
+    view = good[-1].value if good else None
+    for path in good[:-1]:
+        view = with_view_terms(path.value, partial(ite, conjunction(path.decisions)), view)
+    facts = disjunction(conjunction(each.conditions) for each in good)
+    return Shown(view, facts, [each for each in paths if each.error])

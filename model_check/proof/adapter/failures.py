@@ -1,0 +1,155 @@
+"""Checks the goals of every possible path, and says of those that fail where to look."""
+
+from __future__ import annotations
+
+import ast
+from collections import Counter
+from collections.abc import Iterable, Iterator
+from contextlib import suppress
+from functools import cache
+from pathlib import Path as FilePath
+
+from model_check.proof.adapter.examples import example_step, in_words, least_example
+from model_check.proof.adapter.induction import ROUNDS, Induction, Successor, Transition
+from model_check.proof.adapter.result import CodeLine, FailedGoal, Refusal, Threshold
+from model_check.proof.interpreter.terms import Sym, conjunction
+from model_check.proof.symbolic.execution import RUN, Place, Refused, note_traceback
+from model_check.proof.symbolic.formulas import unknowns_in
+from model_check.proof.symbolic.solver import TooLarge
+
+MOST_ROUNDS = 4
+MOST_REPORTED = 6
+"""The most failed goals that get an example."""
+_SUSPECTS = 8
+
+
+@cache
+def _functions(file: str) -> list[tuple[int, int, str]]:
+    tree = ast.parse(FilePath(file).read_bytes())
+    found = (it for it in ast.walk(tree) if isinstance(it, ast.FunctionDef | ast.AsyncFunctionDef))
+    return sorted((each.lineno, each.end_lineno or each.lineno, each.name) for each in found)
+
+
+def code_line(place: Place) -> CodeLine:
+    """A place, with the innermost function around it."""
+    file, number = place
+    names = [name for first, last, name in _functions(file) if first <= number <= last]
+    return CodeLine(file, number, names[-1] if names else "<module>")
+
+
+def refusal_of(refused: Refused) -> Refusal:
+    """A refusal as plain data."""
+    return Refusal(refused.what, refused.remedy, refused.place and code_line(refused.place))
+
+
+def traceback_of(error: BaseException) -> tuple[CodeLine, ...]:
+    """The calls that have led to an exception. The body of a loop is no call of its own."""
+    lines = [code_line(each) for each in note_traceback(error)]
+    following = [(each.file, each.function) for each in lines[1:]]
+    pairs = zip(lines, [*following, None], strict=False)
+    return tuple(line for line, next_call in pairs if (line.file, line.function) != next_call)
+
+
+def error_text(error: BaseException) -> str:
+    """The class and the message of an exception."""
+    return f"{type(error).__name__}: {error}".removesuffix(": ")
+
+
+class Failures:
+    """The goals that fail, once the invariants are inductive."""
+
+    def __init__(self, induction: Induction) -> None:
+        self._induction = induction
+        self.refusals: dict[Refusal, None] = {}
+        self.goals = 0
+        self._failing: dict[object, list[tuple[Transition, tuple[Sym, ...]]]] = {}
+        """By rule, or by the line of an exception: the paths, each with the failing conditions."""
+        self._broken: dict[object, list[str]] = {}
+        for transition in induction.transitions:
+            self._check(transition)
+
+    def _is_possible(self, transition: Transition, formulas: Iterable[Sym]) -> bool:
+        """Whether formulas may hold on a path, with as many instances as can be afforded."""
+        assumed = self._induction.assumed(transition.case.node, transition.case.shape)
+        solver = self._induction.solver
+        given = [*formulas]
+        if not solver.is_possible(assumed, given, ROUNDS):
+            return False
+        rounds = range(ROUNDS + 1, MOST_ROUNDS + 1)
+        return bool(solver.example(assumed, given)) or all(
+            solver.is_possible(assumed, given, each) for each in rounds
+        )
+
+    def _check(self, transition: Transition) -> None:
+        self.goals += 1
+        error = transition.path.error
+        if error is None:
+            for successor in transition.successors:
+                self._check_rules(transition, successor)
+            return
+        key = refusal_of(error) if isinstance(error, Refused) else note_traceback(error)[-1:]
+        if key in self.refusals or not self._is_possible(transition, transition.conditions):
+            return
+        if isinstance(key, Refusal):
+            self.refusals[key] = None
+        else:
+            self._failing.setdefault(key, []).append((transition, transition.conditions))
+
+    def _check_rules(self, transition: Transition, successor: Successor) -> None:
+        if successor.goals is None:  # the failure of `state` is a transition of its own
+            return
+        goals = successor.goals.goals
+        self.goals += len(goals)
+        given = (*successor.conditions, successor.goals.definitions)
+        assumed = self._induction.assumed(transition.case.node, transition.case.shape)
+        key = assumed, frozenset(given), successor.goals
+        if key not in self._broken:
+            self._broken[key] = []
+            if self._induction.solver.is_possible(
+                assumed, [*given, ~conjunction(goals.values())], ROUNDS
+            ):
+                broken = (
+                    rule for rule in goals if self._is_possible(transition, (*given, ~goals[rule]))
+                )
+                self._broken[key] = [*broken]
+        for rule in self._broken[key]:
+            self._failing.setdefault(rule, []).append((transition, (*given, ~goals[rule])))
+
+    def failed_goals(self) -> Iterator[FailedGoal]:
+        """Each rule that fails, and each line that raises, with an example of its shortest path."""
+        for number, (key, failing) in enumerate(self._failing.items()):
+            transition, conditions = min(failing, key=lambda each: len(each[0].path.places))
+            step = None
+            if number < MOST_REPORTED:
+                with suppress(TooLarge):
+                    example = least_example(self._induction, transition, conditions)
+                    step = example and example_step(self._induction, transition, example)
+            path = tuple(map(code_line, transition.path.places))
+            error = transition.path.error
+            if error is None:
+                yield FailedGoal(str(key), None, step, path)
+            else:
+                yield FailedGoal(None, error_text(error), step, path, traceback_of(error))
+
+    def suspects(self) -> tuple[CodeLine, ...]:
+        """The lines that failing paths run most, and other paths least (the Ochiai coefficient)."""
+        failing = {
+            id(each.path): each.path for found in self._failing.values() for each, _ in found
+        }
+        on_failing = Counter(place for path in failing.values() for place in path.places)
+        on_all = Counter(it for each in self._induction.transitions for it in each.path.places)
+        ranked = sorted(on_failing, key=lambda place: -(on_failing[place] ** 2) / on_all[place])
+        return tuple(map(code_line, ranked[:_SUSPECTS]))
+
+
+def thresholds(nodes: tuple[int, ...]) -> tuple[Threshold, ...]:
+    """The numbers that the code has compared unknowns with, once for each line."""
+    found: dict[tuple[int, Place], set[str]] = {}
+    for (value, term), place in RUN.thresholds.items():
+        scalars = (each for each in unknowns_in(term) if not each.name.startswith("#"))
+        names = (in_words(each(), nodes) if not each.domains else each.name for each in scalars)
+        found.setdefault((value, place), set()).update(names)
+    return tuple(
+        Threshold(value, tuple(sorted(names)), code_line(place))
+        for (value, place), names in found.items()
+    )

@@ -1,0 +1,335 @@
+"""Learns which fields of a server or a message vary, and how.
+
+A *field* is a place in the objects, such as ``node.next_index[*]``. Random runs show what it holds,
+and so does every symbolic step after them. From that, `Field.role` says whether the proof keeps its
+value known, or makes it an unknown. A wrong choice costs time or a proof, but never soundness:
+`shapes` covers every value that arrives.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict, deque
+from collections.abc import Hashable, Iterator
+from dataclasses import dataclass, field, replace
+from enum import Enum, auto
+
+from model_check.proof.adapter.names import ServerNames
+from model_check.proof.interpreter.terms import ZERO
+from model_check.proof.symbolic.descriptions import (
+    NO_ROWS,
+    Compound,
+    Constant,
+    Description,
+    Integer,
+    OneOf,
+    Opaque,
+    Reference,
+    Rows,
+    Subset,
+    as_one_of,
+    integer_of,
+    is_option,
+    kind_of,
+    merged_rows,
+    with_terms,
+)
+from model_check.proof.symbolic.formulas import POSITION
+from model_check.proof.symbolic.heap import Encoding, copy_described
+from model_check.proof.symbolic.objects import Attribute
+
+COMMAND = re.compile(r"v\d+")
+"""The commands of the random runs."""
+_MOST_CONSTANTS = 8
+_MOST_KEY_SETS = 8
+_LISTS = (list, tuple, deque)
+
+
+class Role(Enum):
+    """How the proof treats a field."""
+
+    KNOWN = auto()
+    """Each value, or each structure, is a case of its own."""
+    INTEGER = auto()
+    SERVER = auto()
+    """An unknown one of the servers, or of a few other constants."""
+    CHOICE = auto()
+    """An unknown one of a few constants."""
+    TEXT = auto()
+    ROWS = auto()
+    SUBSET = auto()
+    OPAQUE = auto()
+
+
+_COLLAPSED = (Role.ROWS, Role.OPAQUE)
+"""The roles of containers whose parts are no fields."""
+
+
+@dataclass(slots=True)
+class Field:
+    """All that a field has been seen to hold."""
+
+    values: dict[Constant, set[object]] = field(default_factory=dict)
+    """By constant, the roles of the servers that have held it."""
+    by_owner: dict[Hashable, set[Hashable]] = field(default_factory=lambda: defaultdict(set))
+    """By server, or by sender and receiver: the constants, lengths or keys that it has had."""
+    forced: set[Role] = field(default_factory=set)
+    """The roles that a symbolic value has called for."""
+    kinds: set[type | None] = field(default_factory=set)
+    holds_only_servers: bool = True
+    is_sorted: bool = True
+    forms: Rows = NO_ROWS
+    """The structures of a list's elements, with 0 for each term."""
+    can_be_rows: bool = True
+    example: Description | None = None
+    role: Role = Role.KNOWN
+
+    @property
+    def variety(self) -> int:
+        """The most values that it has had at one owner."""
+        return max(map(len, self.by_owner.values()), default=0)
+
+
+def label_of(key: Hashable, kind: object) -> str:
+    """How a part is written after its object."""
+    if isinstance(key, Attribute):
+        return f".{key.name}"
+    is_item = isinstance(kind, type) and issubclass(kind, dict)
+    return f"[{key!r}]" if is_item else f".{key}"
+
+
+def labels_of(value: Compound | Subset) -> list[str]:
+    """How each part of an object is written after it."""
+    if isinstance(value.kind, Encoding):
+        return [""]
+    keys = value.keys or getattr(value.kind, "_fields", ())
+    if len(keys) == len(value.parts):
+        return [label_of(key, value.kind) for key in keys]
+    return [f"[{place}]" for place in range(len(value.parts))]
+
+
+def is_list(value: Description) -> bool:
+    """Whether a value is a plain list, tuple or deque."""
+    return isinstance(value, Compound) and value.kind in _LISTS
+
+
+def as_form(value: Description) -> Description:
+    """An element of a list, with a term in place of each constant."""
+    if isinstance(value, Compound):
+        return Compound(value.kind, value.keys, tuple(map(as_form, value.parts)))
+    if isinstance(value, Constant) and not is_option(value.value):
+        copy = copy_described(value.value)
+        return value if copy == value else as_form(copy)
+    if (term := integer_of(value)) is not None:
+        return Integer(term)
+    if kind_of(value) is float:
+        return Opaque(float)
+    one_of = as_one_of(value)
+    if one_of and any(
+        type(it.value) is str and COMMAND.fullmatch(it.value) for _, it in one_of.options
+    ):
+        return OneOf(one_of.code, (), may_be_text=True)
+    return one_of or value
+
+
+def _skeleton(value: Description) -> Description:
+    """A form with 0 for each term, and any text in place of many strings."""
+    if isinstance(value, Compound):
+        return replace(value, parts=tuple(map(_skeleton, value.parts)))
+    if isinstance(value, OneOf) and (value.may_be_text or len(value.options) > _MOST_CONSTANTS):
+        return OneOf(ZERO, tuple(it for it in value.options if it[0] < 0), may_be_text=True)
+    return with_terms(value, lambda _: ZERO)
+
+
+def _is_flat(value: Description) -> bool:
+    if isinstance(value, Compound):
+        return all(map(_is_flat, value.parts))
+    return not isinstance(value, Rows | Subset)
+
+
+def resolved(value: Description, root: Description, depth: int = 0) -> Description:
+    """A description with a copy in place of each reference into ``root``."""
+    if isinstance(value, Reference) and depth < _MOST_CONSTANTS:
+        target = root
+        for place in value.address:
+            assert isinstance(target, Compound | Subset)
+            target = target.parts[place]
+        return resolved(target, root, depth + 1)
+    if isinstance(value, Compound):
+        return replace(value, parts=tuple(resolved(each, root, depth) for each in value.parts))
+    return NO_ROWS if isinstance(value, Reference) else value
+
+
+class Layout:
+    """The fields of all servers and messages."""
+
+    def __init__(self, names: ServerNames) -> None:
+        self.names = names
+        self.fields: dict[str, Field] = defaultdict(Field)
+        self.version = 0
+        """It rises whenever a field gets another role, or more values for its unknown."""
+        self._is_settled = False
+        self._changed: dict[str, tuple[object, ...]] = {}
+
+    def field_of(self, name: str, value: Description) -> Field:
+        """The field for a value. A container has another one than a constant in the same place."""
+        if isinstance(value, Compound | Subset):
+            is_plain = value.kind in (*_LISTS, set, frozenset) or _is_dict(value)
+            return self.fields[f"{name} {value.kind.__name__ if is_plain else 'object'}"]
+        if isinstance(value, Opaque) and value.kind in (*_LISTS, set, dict):
+            return self.fields[f"{name} {value.kind.__name__}"]
+        return self.fields[name]
+
+    def parts_of(self, name: str, value: Compound | Subset) -> Iterator[str]:
+        """The names of the fields of an object's parts. Those for all servers are one field."""
+        for place, label in enumerate(labels_of(value)):
+            is_by_server = _is_dict(value) and self.names.node_of(value.keys[place])
+            yield f"{name}[*]" if is_by_server else name + label
+
+    def learn(self, name: str, value: Description, owner: Hashable, role: object = None) -> None:
+        """Take note of the state of a server in a role, or of a message."""
+        touched: dict[int, tuple[Field, object]] = {}
+        self._learn(name, value, _Sighting(value, owner, role, touched))
+        if self._is_settled:
+            for own, before in touched.values():
+                self._settle(own)
+                self.version += _signature(own) != before
+
+    def settle(self) -> None:
+        """End the random runs, and give each field its role."""
+        self._is_settled = True
+        for own in self.fields.values():
+            self._settle(own)
+
+    def _learn(self, name: str, value: Description, sighting: _Sighting) -> None:
+        if isinstance(value, Reference):
+            return
+        own = self.field_of(name, value)
+        if self._is_settled:
+            sighting.touched.setdefault(id(own), (own, _signature(own)))
+        own.kinds.add(kind_of(value))
+        if isinstance(value, Compound | Subset):
+            self._learn_container(own, value, sighting)
+            if (own.role if self._is_settled else self._of_container(own)) not in _COLLAPSED:
+                for part_name, part in zip(self.parts_of(name, value), value.parts, strict=True):
+                    if not isinstance(part, Rows):
+                        self._learn(part_name, part, sighting)
+            return
+        if isinstance(value, Integer | Opaque):
+            own.forced.add(Role.INTEGER if isinstance(value, Integer) else Role.OPAQUE)
+        elif isinstance(value, OneOf):
+            own.forced.update([Role.TEXT] * value.may_be_text)
+            for _, option in value.options:
+                self._learn_constant(own, option, sighting)
+        elif isinstance(value, Constant):
+            self._learn_constant(own, value, sighting)
+
+    def _learn_constant(self, own: Field, value: Constant, sighting: _Sighting) -> None:
+        if type(value.value) is str and COMMAND.fullmatch(value.value):
+            own.forced.add(Role.TEXT)
+        elif value in own.values or len(own.values) <= 4 * _MOST_CONSTANTS:
+            roles = own.values.setdefault(value, set())
+            roles.update(() if self._is_settled else (sighting.role,))
+            own.by_owner[sighting.owner].add(value)
+        if value.value is not None:
+            own.example = value
+
+    def _learn_container(self, own: Field, value: Compound | Subset, sighting: _Sighting) -> None:
+        if isinstance(value, Subset):
+            own.forced.add(Role.SUBSET)
+            own.is_sorted &= value.is_sorted
+            return
+        members: list[object] = [*value.keys]
+        if is_list(value):
+            members = [each.value if isinstance(each, Constant) else None for each in value.parts]
+            self._learn_rows(own, value, sighting)
+        elif not (_is_dict(value) or value.kind in (set, frozenset)):
+            return
+        nodes = [self.names.node_of(each) for each in members]
+        own.holds_only_servers &= None not in nodes and len({*nodes}) == len(nodes)
+        own.holds_only_servers &= value.kind in (list, dict, set, frozenset)
+        own.holds_only_servers &= all(_is_leaf(each) for each in value.parts)
+        own.is_sorted &= own.holds_only_servers and members == sorted(members)  # type: ignore[type-var]
+        is_by_length = is_list(value) and not own.holds_only_servers
+        own.by_owner[sighting.owner].add(len(members) if is_by_length else (*members,))
+        if not self._is_settled and (own.example is None or len(members) == 1):
+            own.example = resolved(value, sighting.root)
+
+    def _learn_rows(self, own: Field, value: Compound, sighting: _Sighting) -> None:
+        # The first and the last elements of a known list show all forms but rare ones.
+        parts = value.parts if self._is_settled else (*value.parts[:2], *value.parts[2:][-1:])
+        for part in parts:
+            own.forced.update([Role.ROWS] * isinstance(part, Rows))
+            for form in part.forms if isinstance(part, Rows) else [resolved(part, sighting.root)]:
+                own.can_be_rows &= _is_flat(form)
+                new = _skeleton(as_form(form))
+                if own.can_be_rows and new not in own.forms.forms:
+                    both = merged_rows(POSITION > 0, own.forms, Rows(ZERO, (new,)), ZERO)
+                    own.forms = Rows(ZERO, tuple(map(_skeleton, both.forms)))
+
+    def _settle(self, own: Field) -> None:
+        is_container = not own.kinds.isdisjoint((*_LISTS, set, frozenset)) or not own.values
+        own.role = self._of_container(own) if is_container else self._of_constants(own)
+
+    def _of_container(self, own: Field) -> Role:
+        for role in (Role.OPAQUE, Role.TEXT, Role.INTEGER):
+            if role in own.forced:
+                return role
+        has_lists = not own.kinds.isdisjoint(_LISTS)
+        has_sets = not own.kinds.isdisjoint((set, frozenset))
+        is_varied = own.variety > (1 if has_sets else 2) or Role.SUBSET in own.forced
+        if own.holds_only_servers and is_varied:
+            return Role.SUBSET
+        if has_lists and (own.variety > 2 or Role.ROWS in own.forced):
+            is_regular = own.can_be_rows and len(own.forms.forms) <= _MOST_CONSTANTS
+            return Role.ROWS if is_regular else Role.OPAQUE
+        return Role.OPAQUE if own.variety > _MOST_KEY_SETS else Role.KNOWN
+
+    def _of_constants(self, own: Field) -> Role:
+        for role in (Role.OPAQUE, Role.TEXT, Role.INTEGER):
+            if role in own.forced:
+                return role
+        values = [each.value for each in own.values]
+        if own.variety <= 1 or not all(map(is_option, values)):
+            return Role.KNOWN
+        if len(values) <= 4 and all(len(roles) == 1 for roles in own.values.values()):
+            return Role.KNOWN  # such as the role itself
+        others = [each for each in values if self.names.node_of(each) is None]
+        if len(others) <= 1 and len(values) - len(others) == len(self.names.nodes):
+            return Role.SERVER
+        if float in own.kinds or (int not in own.kinds and len(values) > _MOST_CONSTANTS):
+            return Role.OPAQUE
+        if int in own.kinds:
+            return Role.INTEGER
+        # A flag that has to do with the role may be needed for the invariant of that role.
+        roles = {frozenset(each) for each in own.values.values() if each}
+        return (
+            Role.CHOICE
+            if len(roles) == 1 and None not in own.values[Constant(values[0])]
+            else Role.KNOWN
+        )
+
+
+@dataclass(frozen=True, slots=True)
+class _Sighting:
+    """One state or message that the layout learns from."""
+
+    root: Description
+    owner: Hashable
+    role: object
+    touched: dict[int, tuple[Field, object]]
+
+
+def _signature(own: Field) -> object:
+    """All of a field that the shapes depend on."""
+    options = len(own.values) if own.role in (Role.SERVER, Role.CHOICE) else None
+    forms = own.forms if own.role is Role.ROWS else None
+    return own.role, options, forms, own.is_sorted and own.role is Role.SUBSET
+
+
+def _is_dict(value: Compound | Subset) -> bool:
+    return isinstance(value.kind, type) and issubclass(value.kind, dict)
+
+
+def _is_leaf(value: Description) -> bool:
+    return isinstance(value, Constant | Integer | OneOf)

@@ -1,0 +1,149 @@
+"""Proves a user's Python adapter for some sizes of cluster. It needs a process of its own."""
+
+from __future__ import annotations
+
+import time
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
+
+from model_check.proof.adapter import cases
+from model_check.proof.adapter.examples import in_words
+from model_check.proof.adapter.failures import (
+    Failures,
+    code_line,
+    error_text,
+    refusal_of,
+    thresholds,
+    traceback_of,
+)
+from model_check.proof.adapter.goals import RULES
+from model_check.proof.adapter.induction import Induction
+from model_check.proof.adapter.loading import Subject, fixed_servers, served_adapter, subject_of
+from model_check.proof.adapter.replay import Replayed, Replayer
+from model_check.proof.adapter.result import FailedGoal, Refusal, SizeProof
+from model_check.proof.adapter.views import KIND_NUMBERS
+from model_check.proof.symbolic.execution import RUN, Path, Refused
+from model_check.proof.symbolic.solver import Solver
+
+_ROLES = ("follower", "candidate", "leader")
+_OF_FEATURES = {
+    "pre_vote": "Of pre-vote, only that it is safe is proved, not that it prevents disruption.",
+    "snapshots": "A snapshot holds the state machine as of the index that it names.",
+}
+
+
+def prove_sizes(
+    arguments: Sequence[str], sizes: Sequence[int], options: Mapping[str, str]
+) -> Iterator[SizeProof]:
+    """The proof of the adapter that ``python ARGUMENTS`` serves, for each size.
+
+    Raises:
+        NotAnAdapterServer: if that command serves no plain `AdapterServer`.
+    """
+    adapter = served_adapter(arguments)
+    for size in sizes:
+        start = time.process_time()
+        result = SizeProof(adapter.name, size, fixed_servers(adapter))
+        if result.fixed_servers in (None, size):
+            RUN.solver = Solver()
+            result = _proved(subject_of(adapter, size, options), result)
+        yield replace(result, processor_seconds=time.process_time() - start)
+
+
+def _proved(subject: Subject, result: SizeProof) -> SizeProof:
+    result = replace(result, uncovered=subject.uncovered, rules=RULES)
+    starts = {node: cases.start_paths(subject, node) for node in subject.nodes}
+    if failing := [path for paths in starts.values() for path in paths if path.error]:
+        return _with_error(result, failing[0])
+    try:
+        induction = Induction(subject, starts)
+        induction.run()
+    except Refused as refused:
+        return replace(result, refusals=(refusal_of(refused),))
+    failures = Failures(induction)
+    replayer = Replayer(induction)
+    replays = [(each, replayer.replay(each)) for each in induction.transitions]
+    differing = [each.path for each, replayed in replays if replayed is Replayed.DIFFERS]
+    failed = tuple(failures.failed_goals())
+    refusals = [*failures.refusals, *_of_differences(differing), *_of_kinds(induction, failed)]
+    return replace(
+        result,
+        failed=failed,
+        refusals=tuple(refusals),
+        assumptions=tuple(_assumptions(subject)),
+        suspects=failures.suspects(),
+        thresholds=thresholds(subject.nodes),
+        commands=tuple(RUN.texts),
+        invariants=tuple(_invariants(induction)),
+        paths=len(induction.transitions),
+        goals=failures.goals,
+        replayed=sum(replayed is Replayed.AGREES for _, replayed in replays),
+    )
+
+
+def _with_error(result: SizeProof, path: Path) -> SizeProof:
+    """The result for a server whose constructor is refused, or may raise."""
+    assert path.error is not None
+    if isinstance(path.error, Refused):
+        return replace(result, refusals=(refusal_of(path.error),))
+    lines = tuple(map(code_line, path.places))
+    failed = FailedGoal(None, error_text(path.error), None, lines, traceback_of(path.error))
+    return replace(result, failed=(failed,))
+
+
+def _of_differences(paths: list[Path]) -> Iterator[Refusal]:
+    """The refusal of paths that plain Python takes otherwise, at the line that most of them run."""
+    if paths:
+        error = next((each.error for each in paths if each.error), None)
+        counts = Counter(place for path in paths for place in reversed(path.places))
+        lines = (
+            traceback_of(error)[-1:]
+            if error
+            else [code_line(it) for it, _ in counts.most_common(1)]
+        )
+        yield Refusal(
+            "a step that plain Python takes otherwise than the symbolic run",
+            "Some operation near this line is not followed correctly. Write it in a plainer way, "
+            "and please report it.",
+            lines[0] if lines else None,
+        )
+
+
+def _of_kinds(induction: Induction, failed: Sequence[FailedGoal]) -> Iterator[Refusal]:
+    """The refusal of a message that the rules cannot read, if a rule may fail for that reason."""
+    harmless = induction.subject.declared.get("harmless_kinds", ())
+    for transition in induction.transitions if any(each.rule for each in failed) else ():
+        arrival = transition.case.arrival
+        if arrival and arrival.kind not in (*KIND_NUMBERS, *harmless):
+            yield Refusal(
+                f"a message of the kind {arrival.kind!r}, which the rules cannot read",
+                "Describe it by a kind of Figure 2, or name it in `harmless_kinds`.",
+                next(map(code_line, transition.path.places), None),
+            )
+            return
+
+
+def _assumptions(subject: Subject) -> Iterator[str]:
+    declared = subject.declared
+    yield from sorted(RUN.assumptions)
+    if "restart" not in subject.events:
+        yield "No server restarts: the adapter has no `restart`."
+    if "applied" not in declared["reports"]:
+        yield "Only committed entries are applied: the adapter has no `applied`."
+    for setting in declared.get("settings", ()):
+        values = ",".join(dict.fromkeys(setting["values"]))
+        yield f"The setting {setting['option']} is {values}."
+    yield from (_OF_FEATURES[it] for it in declared.get("features", ()) if it in _OF_FEATURES)
+
+
+def _invariants(induction: Induction) -> Iterator[str]:
+    """The invariants of the first server, each after the role of its shape."""
+    node = induction.subject.nodes[0]
+    lines = {}
+    for shape in induction.shapes[node]:
+        view = induction.shown(node, shape).view
+        role = _ROLES[view.role.data] if view and view.role.op == "number" else "server"
+        for candidate in induction.invariant(shape, node).candidates:
+            lines[f"{role}: {in_words(candidate.formula, induction.names.by_rank(node))}"] = None
+    yield from lines

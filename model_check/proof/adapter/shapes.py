@@ -1,0 +1,373 @@
+"""Generalises the state of a server, or a message, to its *shape*.
+
+A shape is a description with a named unknown in place of each value that varies (`layout`). All
+else, such as the role, the classes and the aliases, is the same in all states of one shape. The
+*binding* gives each unknown the term that it has in the state that was generalised.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Hashable, Iterator
+from dataclasses import dataclass, field, replace
+from functools import reduce
+from typing import NamedTuple
+
+from model_check.proof.adapter.layout import Field, Layout, Role, as_form, labels_of, resolved
+from model_check.proof.interpreter.terms import (
+    FALSE,
+    ONE,
+    TRUE,
+    ZERO,
+    Sym,
+    SymFunction,
+    conjunction,
+    ite,
+    term_of,
+)
+from model_check.proof.symbolic.descriptions import (
+    NO_ROWS,
+    Address,
+    Compound,
+    Constant,
+    Description,
+    Integer,
+    OneOf,
+    Opaque,
+    Reference,
+    Rows,
+    Subset,
+    as_one_of,
+    concatenated,
+    integer_of,
+    kind_of,
+    merged,
+    with_codes,
+    with_terms,
+    within_description,
+)
+from model_check.proof.symbolic.execution import Refused
+from model_check.proof.symbolic.formulas import POSITION, unknown
+
+
+class Leaf(NamedTuple):
+    """An unknown of a shape that is no column of a list."""
+
+    term: Sym
+    rank: int | None
+    """The rank of the server that it is about."""
+    is_there: Sym = TRUE
+    """Whether the dict that it is a value of has its key."""
+    options: tuple[tuple[int, Constant], ...] | None = None
+    """Those of a choice."""
+
+
+class Table(NamedTuple):
+    """A list of unknown length in a shape."""
+
+    length: Sym
+    numbers: tuple[Sym, ...]
+    """The columns of integers, as terms over `POSITION`."""
+    choices: tuple[tuple[Sym, tuple[int, ...]], ...]
+    """The other columns, each with the codes of its options."""
+
+
+@dataclass(frozen=True, slots=True)
+class Shape:
+    """A description whose terms are unknowns."""
+
+    description: Description
+    leaves: tuple[Leaf, ...] = field(compare=False)
+    tables: tuple[Table, ...] = field(compare=False)
+    domain: Sym = field(compare=False)
+    """What holds of the unknowns by their types."""
+    signature: Hashable = field(compare=False)
+    """The same for shapes that differ only in the names of servers."""
+
+
+Binding = dict[SymFunction, Sym]
+
+
+class Generalised(NamedTuple):
+    """A state or a message, as an instance of a shape."""
+
+    when: Sym
+    shape: Shape
+    binding: Binding
+
+
+class _Undecided(Exception):
+    """A field that must be known holds a choice."""
+
+    def __init__(self, choice: OneOf) -> None:
+        self.choice = choice
+
+
+def generalised(layout: Layout, name: str, value: Description, own: int) -> Iterator[Generalised]:
+    """The shapes that a value has, each with its condition. ``own`` is the server that holds it.
+
+    Raises:
+        Refused: if two fields share an object, and only one of them is followed.
+    """
+    generaliser = _Generaliser(layout, value, own)
+    try:
+        yield Generalised(TRUE, generaliser.shape(name), generaliser.binding)
+    except _Undecided as undecided:
+        choice = undecided.choice
+        for code, _ in choice.options:
+            known = with_terms(
+                value, lambda it, code=code: term_of(code) if it is choice.code else it
+            )  # type: ignore[misc]
+            for each in generalised(layout, name, known, own):
+                yield each._replace(when=choice.code.equals(code) & each.when)
+
+
+class _Place(NamedTuple):
+    """Where a part is."""
+
+    field: str
+    name: str
+    """Its name in unknowns, with the ranks of servers."""
+    address: Address
+    rank: int | None = None
+    is_there: Sym = TRUE
+
+
+class _Generaliser:
+    """Makes the shape of one value."""
+
+    def __init__(self, layout: Layout, root: Description, own: int) -> None:
+        self._layout = layout
+        self._names = layout.names
+        self._root = root
+        self._own = own
+        self.binding: Binding = {}
+        self._leaves: list[Leaf] = []
+        self._tables: list[Table] = []
+        self._domain: list[Sym] = []
+        self._known: set[Hashable] = set()
+        self._collapsed: dict[Address, Role] = {}
+        """The containers whose parts have no address in the shape."""
+        self._frozen: set[Address] = set()
+        """The objects that a list of unknown length holds too."""
+
+    def shape(self, name: str) -> Shape:
+        """The shape of the root."""
+        description = self._of(self._root, _Place(name, name.partition(" ")[0], ()))
+        if self._frozen:
+            description = self._with_frozen(description, ())
+        signature = name, frozenset(self.binding), frozenset(self._known)
+        domain = conjunction(self._domain)
+        return Shape(description, (*self._leaves,), (*self._tables,), domain, signature)
+
+    def _with_frozen(self, value: Description, address: Address) -> Description:
+        if not isinstance(value, Compound):
+            return value
+        parts = (self._with_frozen(it, (*address, place)) for place, it in enumerate(value.parts))
+        is_frozen = value.is_frozen or any(address[: len(it)] == it for it in self._frozen)
+        return replace(value, parts=tuple(parts), is_frozen=is_frozen)
+
+    def _unknown(self, place: _Place, term: Sym, suffix: str = "") -> Sym:
+        function = unknown(_symbol(place.name + suffix), 0, term.is_bool)
+        assert function not in self.binding, place.name
+        self.binding[function] = term
+        return function()
+
+    def _of(self, value: Description, place: _Place) -> Description:
+        if isinstance(value, Reference):
+            return self._of_reference(value, place)
+        own = self._layout.field_of(place.field, value)
+        if isinstance(value, Opaque) or (own.role is Role.OPAQUE and _is_data(value)):
+            self._collapsed[place.address] = Role.OPAQUE
+            kinds = own.kinds - {type(None)}
+            return Opaque(kinds.pop() if len(kinds) == 1 else None, own.example)
+        if isinstance(value, Subset) or (own.role is Role.SUBSET and isinstance(value, Compound)):
+            return self._of_subset(value, own, place)
+        if isinstance(value, Compound):
+            return (
+                self._of_rows(value, own, place)
+                if own.role is Role.ROWS
+                else self._of_parts(value, place)
+            )
+        return self._of_leaf(value, own, place)
+
+    def _of_reference(self, value: Reference, place: _Place) -> Description:
+        for depth in range(len(value.address)):
+            role = self._collapsed.get(value.address[:depth])
+            if role is Role.OPAQUE:
+                what = f"`{place.name}`, which is also within a container that is not followed"
+                raise Refused(what, "Keep a copy in one of the two places.", None)
+            if role is Role.ROWS:
+                self._frozen.add(place.address)
+                return self._of(resolved(value, self._root), place)
+        self._known.add((place.name, "alias"))
+        return value
+
+    def _places(self, value: Compound | Subset, place: _Place) -> Iterator[_Place]:
+        fields = self._layout.parts_of(place.field, value)
+        for number, (name, label) in enumerate(zip(fields, labels_of(value), strict=True)):
+            rank = place.rank
+            if name.endswith("[*]") and name != place.field:
+                rank = self._rank(value.keys[number])
+                label = f"[S{rank}]"
+            yield _Place(name, place.name + label, (*place.address, number), rank, place.is_there)
+
+    def _rank(self, name: object) -> int:
+        node = self._names.node_of(name)
+        assert node is not None
+        return self._names.rank(node, self._own)
+
+    def _of_parts(self, value: Compound, place: _Place) -> Compound:
+        self._known.add((place.name, value.kind if isinstance(value.kind, type) else None))
+        parts = map(self._of, value.parts, self._places(value, place))
+        return replace(value, parts=tuple(parts))
+
+    def _of_leaf(self, value: Description, own: Field, place: _Place) -> Description:
+        if isinstance(value, OneOf) and value.code.op == "number" and not value.may_be_text:
+            value = dict(value.options)[value.code.data]
+        term = integer_of(value)
+        if term is not None and (own.role is Role.INTEGER or isinstance(value, Integer)):
+            number = self._unknown(place, term)
+            self._leaves.append(Leaf(number, place.rank, place.is_there))
+            return Integer(number)
+        one_of = as_one_of(value)
+        if one_of and own.role in (Role.SERVER, Role.CHOICE, Role.TEXT):
+            return self._of_choice(value, own, place)
+        if isinstance(value, OneOf):
+            raise _Undecided(value)
+        if not (
+            isinstance(value, Constant) and self._names.node_of(value.value) and own.variety < 2
+        ):
+            self._known.add((place.name, value))
+        return value
+
+    def _of_choice(self, value: Description, own: Field, place: _Place) -> OneOf:
+        constants = [*own.values]
+        if own.role is Role.SERVER:
+            some = next(it.value for it in constants if self._names.node_of(it.value))
+            ranked = [*map(Constant, self._names.spelt_like(some, self._own))]
+            others = [each for each in constants if each not in ranked]
+            options = (*enumerate(ranked), *enumerate(others, start=-len(others)))
+            codes = {option: term_of(code) for code, option in options}
+            term = codes[value] if isinstance(value, Constant) else _recoded(value, codes)
+        else:
+            is_text = own.role is Role.TEXT
+            options = with_codes(it for it in constants if not (is_text and type(it.value) is str))
+            one_of = as_one_of(value)
+            assert one_of is not None
+            term = one_of.code
+        shape = OneOf(self._unknown(place, term, " "), options, own.role is Role.TEXT)
+        self._domain.append(shape.domain)
+        self._leaves.append(Leaf(shape.code, place.rank, place.is_there, options))
+        return shape
+
+    def _of_subset(self, value: Compound | Subset, own: Field, place: _Place) -> Subset:
+        keys: list[Hashable] = [*value.keys]
+        if isinstance(value, Compound) and value.kind is list:
+            keys = [each.value for each in value.parts if isinstance(each, Constant)]
+        given = dict(
+            zip(keys, value.has if isinstance(value, Subset) else [TRUE] * len(keys), strict=True)
+        )
+        seen = (it for each in own.by_owner.values() for members in each for it in members)  # type: ignore[attr-defined]
+        ranked = self._names.spelt_like(keys[0] if keys else next(seen), self._own)
+        if not given.keys() <= {*ranked}:
+            raise Refused(f"`{place.name}`, which names servers in two ways", "Use one.", None)
+        has = []
+        for rank, key in enumerate(ranked):
+            has.append(self._unknown(place, given.get(key, FALSE), f" has S{rank}"))
+            self._leaves.append(Leaf(has[-1], rank))
+        shape = Subset(
+            value.kind, (*ranked,), (*has,), (), own.is_sorted and value.kind is not dict
+        )
+        if value.kind is not dict:
+            return shape
+        stored = dict(zip(keys, value.parts, strict=True))
+        of_values = self._layout.fields[f"{place.field}[*]"]
+        is_number = int in of_values.kinds and of_values.kinds <= {int}
+        absent = Integer(ZERO) if is_number else next(iter(of_values.values))
+        shape = replace(shape, parts=tuple(stored.get(key, absent) for key in ranked))
+        as_unknown = replace(of_values, role=Role.INTEGER if is_number else Role.CHOICE)
+        places = zip(shape.parts, self._places(shape, place), has, strict=True)
+        parts = (
+            self._of_leaf(part, as_unknown, at._replace(is_there=it)) for part, at, it in places
+        )
+        return replace(shape, parts=tuple(parts))
+
+    def _of_rows(self, value: Compound, own: Field, place: _Place) -> Compound:
+        self._collapsed[place.address] = Role.ROWS
+        inner = (each for part in value.parts for each in within_description(part))
+        self._frozen.update(each.address for each in inner if isinstance(each, Reference))
+        items = (
+            replace(part, forms=tuple(map(as_form, part.forms)))
+            if isinstance(part, Rows)
+            else Rows(ONE, (as_form(resolved(part, self._root)),))
+            for part in value.parts
+        )
+        rows = reduce(concatenated, items, NO_ROWS)
+        name = _symbol(place.name)
+        columns: dict[Sym, tuple[int, ...] | None] = {}
+        forms = tuple(_with_columns(form, f"{name}[i]", columns) for form in own.forms.forms)
+        tag = unknown(f"form of {name}[i]", 1)(POSITION) if len(forms) > 1 else ZERO
+        if len(forms) > 1:
+            columns[tag] = tuple(range(len(forms)))
+        self.binding.update((column.data, ZERO) for column in columns)
+        for when, form in rows.cases():
+            number = next(it for it, own in enumerate(forms) if merged(POSITION > 0, own, form))
+            pairs = [
+                *_columns_of(forms[number], form),
+                *[(tag, term_of(number))] * (len(forms) > 1),
+            ]
+            for column, term in pairs:
+                self.binding[column.data] = ite(when, term, self.binding[column.data])
+        length = self._unknown(place._replace(name=f"len({place.name})"), rows.length)
+        self._domain.append(length >= 0)
+        self._leaves.append(Leaf(length, place.rank))
+        numbers = tuple(column for column, codes in columns.items() if codes is None)
+        choices = tuple((column, codes) for column, codes in columns.items() if codes is not None)
+        self._tables.append(Table(length, numbers, choices))
+        return replace(value, parts=(Rows(length, forms, tag),))
+
+
+def _symbol(name: str) -> str:
+    """A name that SMT-LIB can quote."""
+    return name.replace("|", "/").replace("\\", "/").encode("ascii", "namereplace").decode()
+
+
+def _is_data(value: Description) -> bool:
+    """Whether a value at a field that is not followed is opaque. A None stays known."""
+    return kind_of(value) is not type(None) and not isinstance(value, OneOf)
+
+
+def _recoded(value: Description, codes: dict[Constant, Sym]) -> Sym:
+    assert isinstance(value, OneOf)
+    return value.mapped(codes.__getitem__, value.code)
+
+
+def _with_columns(
+    form: Description, name: str, columns: dict[Sym, tuple[int, ...] | None]
+) -> Description:
+    """A form with a column for each term. Forms that have a field in common share its column."""
+    if isinstance(form, Compound):
+        pairs = zip(form.parts, labels_of(form), strict=True)
+        parts = (_with_columns(part, _symbol(name + label), columns) for part, label in pairs)
+        return replace(form, parts=tuple(parts))
+    if isinstance(form, Integer):
+        columns[column := unknown(name, 1)(POSITION)] = None
+        return Integer(column)
+    if isinstance(form, OneOf):
+        column = unknown(f"{name} ", 1)(POSITION)
+        columns[column] = (*{*(columns.get(column) or ()), *(code for code, _ in form.options)},)
+        return replace(form, code=column)
+    return form
+
+
+def _columns_of(shape: Description, form: Description) -> Iterator[tuple[Sym, Sym]]:
+    """Each column of a shape's form, with the term that an element of that form has for it."""
+    if isinstance(shape, Compound):
+        assert isinstance(form, Compound)
+        for pair in zip(shape.parts, form.parts, strict=True):
+            yield from _columns_of(*pair)
+    elif isinstance(shape, Integer | OneOf):
+        one_of = as_one_of(form)
+        term = integer_of(form) if isinstance(shape, Integer) else one_of and one_of.code
+        assert term is not None
+        yield (shape.term if isinstance(shape, Integer) else shape.code), term

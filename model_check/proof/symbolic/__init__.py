@@ -1,0 +1,18 @@
+"""Runs ordinary Python on unknown values, path by path. It knows nothing of Raft.
+
+Python itself runs the code, so classes, mutation, aliases and exceptions mean what they always do.
+Numbers, flags and lists that depend on unknowns are *stand-ins*. Code that might see a stand-in
+without being followed is refused.
+
+- `importing` has each module rewritten, by `rewriting`, `expressions` and `variables`. The new code
+  calls `hooks`.
+- `execution` explores the paths. `solver` decides which are possible, with the `instances` of
+  quantifiers over the terms of `formulas`.
+- `stand_ins` has the base of all stand-ins, and that of data whose content is not followed. The
+  others are in `scalars`, `lists`, `subsets`, `encodings` and `iteration`.
+- `heap` turns live `objects` into immutable `descriptions`, and back. `branches` uses that to merge
+  paths, and `loops` with `loop_heads` to summarise a loop of unknown length.
+- `calls` decides what a call runs. `library` has the models of Python's library, which use
+  `operations`, `texts`, and the `python_models` with their `primitives`.
+- `concrete` makes plain values from a solver's example, and compares them with a description.
+"""

@@ -1,0 +1,373 @@
+"""The state of the symbolic run, and the search through all paths of a function.
+
+Python runs the user's code on *stand-ins* for unknown values. Whenever the code asks something that
+depends on an unknown, `Execution.choose` takes one possible answer, and notes the others.
+`Execution.explore` then calls the function again for each of those. The answers of one call are its
+*trail*, and the formulas that they stand for are the conditions of its *path*.
+
+There is one `RUN` in a process, since stand-ins reach it from within Python's own operators.
+"""
+
+from __future__ import annotations
+
+import gc
+import sys
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass, field
+from random import Random
+from types import FrameType
+from typing import Any, NoReturn, TypeAlias, TypeVar
+
+from model_check.proof.interpreter.terms import FALSE, TRUE, Sym, conjunction
+from model_check.proof.symbolic.formulas import unknown
+from model_check.proof.symbolic.solver import Solver
+
+_T = TypeVar("_T")
+
+Place: TypeAlias = tuple[str, int]
+"""A file, and the number of a line in it."""
+
+MOST_PATHS = 2_000
+MOST_CHOICES = 300
+MOST_STATEMENTS = 200_000
+_SIMPLIFY = "Split the work into smaller steps, or loop over a range or a list with `for`."
+
+
+class Interruption(BaseException):
+    """Ends a path. It is no `Exception`, and rewritten code never catches it."""
+
+
+class Refused(Interruption):
+    """The code does something that the symbolic run cannot follow."""
+
+    def __init__(self, what: str, remedy: str, place: Place | None) -> None:
+        super().__init__(what)
+        self.what = what
+        self.remedy = remedy
+        self.place = place
+
+
+class Abandoned(Interruption):
+    """The path is impossible, or of no interest."""
+
+
+class StartOver(Interruption):
+    """Something was learnt about the code, with which all paths must be explored again."""
+
+
+class ArbitraryError(BaseException):
+    """Stands for any exception that an operation on a value of unknown content may raise."""
+
+
+@dataclass(slots=True)
+class Path:
+    """One way through a function."""
+
+    decisions: list[Sym] = field(default_factory=list)
+    """The answers that tell it from the other paths. No two paths' decisions hold together."""
+    facts: list[Sym] = field(default_factory=list)
+    """What holds of the unknowns that were made on the way."""
+    places: dict[Place, None] = field(default_factory=dict)
+    """The statements that it has run, in order."""
+    is_exact: bool = True
+    """Whether its inputs determine it. A path that has asked a clock is not exact."""
+    value: Any = None
+    error: BaseException | None = None
+    """The exception, or the `Refused`, with which it has ended."""
+
+    @property
+    def conditions(self) -> list[Sym]:
+        """All that holds on it."""
+        return [*self.decisions, *self.facts]
+
+
+@dataclass(slots=True)
+class _Search:
+    """The state of one call of `Execution.explore`."""
+
+    waiting: list[list[Any]]
+    """The trails of the paths that are yet to be taken."""
+    trail: list[Any] = field(default_factory=list)
+    position: int = 0
+    interruption: Interruption | None = None
+
+
+class Execution:
+    """The symbolic run of this process."""
+
+    def __init__(self) -> None:
+        self.is_on = False
+        """Whether rewritten functions take their symbolic branch."""
+        self.chance: Random | None = None
+        """If set, the values are concrete, and this makes the choices that are left."""
+        self.solver: Solver
+        self.assumed = TRUE
+        self.path = Path()
+        self.files: set[str] = set()
+        """The files that were rewritten."""
+        self.own_files: set[str] = set()
+        """Those of them that belong to raft-ref, and are never named as a place."""
+        self.models: Any = None
+        """The module `python_models`, once it is rewritten."""
+        self.shared: dict[int, object] = {}
+        """By id, the objects that exist outside any server. No step may change them."""
+        self.frozen: dict[int, object] = {}
+        """By id, the objects that stand for an element of a list of unknown length."""
+        self.read_only: set[int] = set()
+        """The ids of the objects that are being shown or logged."""
+        self.unrestorable: set[int] = set()
+        """The ids of the iterators that an enclosing search would have to put back."""
+        self.counters: tuple[Sym, ...] = ()
+        """The numbers of the iterations of the enclosing loops of unknown length."""
+        self.made = 0
+        """The number of unknowns that the path has made."""
+        self.handlers = 0
+        """The number of enclosing statements that may catch an exception."""
+        self.is_starting = False
+        """Whether a server is being made. Its constructor may still configure shared objects."""
+        self.written: list[object] = []
+        """The shared objects that constructors have changed."""
+        self.statements = 0
+        self.forks = 0
+        self.questions = 0
+        self.thresholds: dict[tuple[int, Sym], Place] = {}
+        """The numbers that the code has compared a term with, and where."""
+        self.texts: dict[str, None] = {}
+        """The strings that the code has compared an unknown string with."""
+        self.assumptions: dict[str, None] = {}
+        self._conditions: list[Sym] = []
+        self._search = _Search([])
+
+    # --- paths -----------------------------------------------------------------------------------
+
+    def paths(self, assumed: Sym, function: Callable[[], object]) -> list[Path]:
+        """All paths of a function that builds its own objects. It must not be nested."""
+        self.assumed = assumed
+        while True:
+            self.made = 0
+            self.is_on = True
+            try:
+                return self.explore(function)
+            except StartOver:
+                continue
+            except Refused as refusal:
+                return [Path(error=refusal)]
+            finally:
+                self.is_on = False
+
+    def explore(
+        self, function: Callable[[], object], restore: Callable[[], None] = lambda: None
+    ) -> list[Path]:
+        """All paths of a function, within the current one. ``restore`` undoes its effects."""
+        outer = self._search, self.path, self.frozen, self.statements
+        first_made = most_made = self.made
+        depth = len(self._conditions)
+        search = self._search = _Search([[]])
+        found: list[Path] = []
+        try:
+            while search.waiting and len(found) <= MOST_PATHS:
+                search.trail = search.waiting.pop()
+                search.position = self.statements = 0
+                search.interruption = None
+                self.path = Path()
+                self.frozen = dict(outer[2])
+                self.made = first_made
+                if self._take_path(function):
+                    found.append(self.path)
+                most_made = max(most_made, self.made)
+                del self._conditions[depth:]
+                restore()
+            last_place = next(reversed(self.path.places), None)
+        finally:
+            del self._conditions[depth:]
+            self._search, self.path, self.frozen, self.statements = outer
+        self.made = most_made
+        if search.waiting:
+            raise Refused(f"a step with more than {MOST_PATHS:,} paths", _SIMPLIFY, last_place)
+        return found
+
+    def _take_path(self, function: Callable[[], object]) -> bool:
+        """Run the function once, and return whether the path counts."""
+        try:
+            self.path.value = function()
+        except KeyboardInterrupt:
+            raise
+        except BaseException as error:
+            self.path.error = error
+            note_traceback(error)
+        # A ``finally`` of the user's may have swallowed an interruption.
+        self.path.error = self._search.interruption or self.path.error
+        if isinstance(self.path.error, StartOver):
+            raise self.path.error
+        return not isinstance(self.path.error, Abandoned)
+
+    def interrupt(self, interruption: Interruption) -> NoReturn:
+        """End the current path."""
+        self._search.interruption = self._search.interruption or interruption
+        raise self._search.interruption
+
+    def refuse(self, what: str, remedy: str) -> NoReturn:
+        """End the current path, at the innermost line of the user's code."""
+        self.interrupt(Refused(what, remedy, self.place()))
+
+    def place(self) -> Place | None:
+        """The line that the user's code is at, or was at last."""
+        places = _places_from(sys._getframe(1))
+        return next(places, None) or next(reversed(self.path.places), None)
+
+    def recorded(self, compute: Callable[[], _T]) -> _T:
+        """The result of ``compute``, which is called only the first time that a trail gets here."""
+        search = self._search
+        if search.interruption:
+            raise search.interruption
+        if search.position == len(search.trail):
+            if search.position > MOST_CHOICES:
+                self.refuse("a loop or a recursion whose end is not known", _SIMPLIFY)
+            search.trail.append((compute(), self.made))
+        result: _T
+        result, self.made = search.trail[search.position]
+        search.position += 1
+        return result
+
+    # --- choices ---------------------------------------------------------------------------------
+
+    def is_possible(self, *formulas: Sym) -> bool:
+        """Whether the formulas may hold on the current path."""
+        return self.solver.is_possible(self.assumed, [*self._conditions, *formulas])
+
+    def is_certain(self, formula: Sym) -> bool:
+        """Whether the formula is known to hold on the current path."""
+        return formula is TRUE or (formula is not FALSE and not self.is_possible(~formula))
+
+    def sample_of(self, term: Sym, *formulas: Sym) -> int | None:
+        """A value that a term may have on the current path; None if the solver finds none."""
+        answer = self.solver.check(self.assumed, [*self._conditions, *formulas], rounds=1)
+        return self.solver.values([term])[0] if answer == "sat" else None
+
+    def choose(self, options: Sequence[Sym], facts: Sequence[Sym] = ()) -> int:
+        """The number of one of the options, which must exclude each other; the others get paths of
+        their own. ``facts`` has what else holds in each."""
+        self.questions += 1
+        facts = facts or [TRUE] * len(options)
+        search = self._search
+
+        def first_possible() -> tuple[int, bool]:
+            pairs = enumerate(zip(options, facts, strict=True))
+            possible = [number for number, pair in pairs if self.is_possible(*pair)]
+            if not possible:
+                self.interrupt(Abandoned())
+            for other in reversed(possible[1:]):
+                search.waiting.append([*search.trail, ((other, True), self.made)])
+            return possible[0], len(possible) > 1
+
+        chosen, is_fork = self.recorded(first_possible)
+        if is_fork:
+            self.forks += 1
+            self.path.decisions.append(options[chosen])
+            self._conditions.append(options[chosen])
+        elif len(options) != 2 or options[0] is not ~options[1]:
+            self.assume(options[chosen])
+        self.assume(facts[chosen])
+        return chosen
+
+    def decide(self, formula: Sym) -> bool:
+        """Whether a formula holds. If both answers are possible, each gets a path."""
+        if formula is TRUE or formula is FALSE:
+            return formula is TRUE
+        return self.choose((formula, ~formula)) == 0
+
+    def guess(self) -> bool:
+        """An answer that the inputs do not determine."""
+        self.path.is_exact = False
+        if self.chance:
+            return self.chance.random() < 0.5
+        return self.decide(self.fresh(is_bool=True))
+
+    def assume(self, *facts: Sym) -> None:
+        """Note what holds of the unknowns that this path has made."""
+        if (fact := conjunction(facts)) is not TRUE:
+            self.path.facts.append(fact)
+            self._conditions.append(fact)
+
+    def fresh(self, *arguments: Sym, is_bool: bool = False) -> Sym:
+        """A new unknown. In a loop of unknown length, each iteration has its own."""
+        self.made += 1
+        given = *self.counters, *arguments
+        return unknown(f"#{self.made}", len(given), is_bool)(*given)
+
+    # --- objects ---------------------------------------------------------------------------------
+
+    def share(self, roots: Iterable[object]) -> None:
+        """Add all that can be reached from ``roots`` to `shared`."""
+        waiting = [*roots]
+        waiting += gc.get_referents(*waiting)
+        while waiting:
+            thing = waiting.pop()
+            if id(thing) not in self.shared and thing is not self and type(thing) is not FrameType:
+                self.shared[id(thing)] = thing
+                waiting += gc.get_referents(thing)
+
+    def require_writable(self, thing: _T) -> _T:
+        """``thing``, which the code is about to change.
+
+        Raises:
+            Refused: if it is `shared`, `frozen` or `read_only`.
+        """
+        if id(thing) in self.frozen:
+            self.refuse(
+                "a change of an object that is also an element of a list of unknown length",
+                "Leave entries as they are, and put a changed copy in their place.",
+            )
+        if id(thing) in self.read_only:
+            self.refuse(
+                "a change of the server while it is shown or logged",
+                "Let `state`, `__repr__` and `__str__` only read.",
+            )
+        if id(thing) in self.shared:
+            if not self.is_starting:
+                self.refuse(
+                    "a change of a global, a class attribute or a default argument",
+                    "Keep all that changes in the server's own objects, such as `self`.",
+                )
+            self.written.append(thing)
+        return thing
+
+    @contextmanager
+    def plainly(self) -> Iterator[None]:
+        """Within this, rewritten functions run as they were written."""
+        was_on, self.is_on = self.is_on, False
+        try:
+            yield
+        finally:
+            self.is_on = was_on
+
+
+RUN = Execution()
+
+
+def _places_from(frame: FrameType | None) -> Iterator[Place]:
+    """The lines of the user's code on a stack, the innermost first."""
+    while frame:
+        file = frame.f_code.co_filename
+        if file in RUN.files and file not in RUN.own_files:
+            yield file, frame.f_lineno or 0
+        frame = frame.f_back
+
+
+def note_traceback(error: BaseException) -> tuple[Place, ...]:
+    """The user's lines that have led to an exception, the outermost first. They are kept in it,
+    since it is raised again on each later path."""
+    if "symbolic traceback" not in vars(error):
+        places = []
+        traceback = error.__traceback__
+        if traceback:
+            places = [*_places_from(traceback.tb_frame.f_back)][::-1]
+        while traceback:
+            file = traceback.tb_frame.f_code.co_filename
+            if file in RUN.files and file not in RUN.own_files:
+                places.append((file, traceback.tb_lineno))
+            traceback = traceback.tb_next
+        vars(error)["symbolic traceback"] = tuple(places)
+    found: tuple[Place, ...] = vars(error)["symbolic traceback"]
+    return found

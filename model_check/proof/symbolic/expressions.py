@@ -1,0 +1,223 @@
+"""Rewrites expressions and patterns for the second body of a function; see `rewriting`."""
+
+from __future__ import annotations
+
+import ast
+import copy
+from collections.abc import Callable
+from typing import Any, TypeVar
+
+from model_check.proof.symbolic.hooks import NAME
+
+_N = TypeVar("_N", bound=ast.AST)
+_Comprehension = ast.ListComp | ast.SetComp | ast.DictComp | ast.GeneratorExp
+_COLLECTED = {ast.ListComp: "list", ast.SetComp: "set", ast.DictComp: "dict"}
+_UNASKED = (ast.Is, ast.IsNot, ast.In, ast.NotIn)
+"""The comparisons that a stand-in cannot answer by a method of its own."""
+
+
+def load(name: str) -> ast.expr:
+    """A variable that is read."""
+    return ast.Name(name, ast.Load())
+
+
+def store(name: str) -> ast.Name:
+    """A variable that is assigned."""
+    return ast.Name(name, ast.Store())
+
+
+def hook_value(name: str) -> ast.expr:
+    """A name of the module `hooks`."""
+    return ast.Attribute(load(NAME), name, ast.Load())
+
+
+def hook(name: str, *arguments: ast.expr) -> ast.expr:
+    """A call of a function of `hooks`."""
+    return ast.Call(hook_value(name), list(arguments), [])
+
+
+def is_on() -> ast.expr:
+    """Whether the run is symbolic."""
+    return ast.Attribute(hook_value("run"), "is_on", ast.Load())
+
+
+def unsupported(what: str, remedy: str) -> ast.expr:
+    """An expression that is refused if it is reached."""
+    return hook("unsupported", ast.Constant(what), ast.Constant(remedy))
+
+
+def mapped(node: _N, change: Callable[[Any], Any]) -> _N:
+    """A node with each child changed; the node itself if none is."""
+    result = node
+    for name, old in ast.iter_fields(node):
+        if isinstance(old, list):
+            new = [change(each) if isinstance(each, ast.AST) else each for each in old]
+        else:
+            new = change(old) if isinstance(old, ast.AST) else old
+        if new != old:
+            result = copy.copy(node) if result is node else result
+            setattr(result, name, new)
+    return result
+
+
+def _function(parameters: list[str], body: ast.expr) -> ast.expr:
+    return ast.Lambda(ast.arguments([], [*map(ast.arg, parameters)], None, [], [], None, []), body)
+
+
+class ExpressionRewriter:
+    """Rewrites the expressions of one function."""
+
+    def __init__(self, double: Callable[[Any], Any], function: Any) -> None:
+        """``double`` gives a lambda both bodies. ``function`` is a definition or a lambda."""
+        self._double = double
+        self._function = function
+        parameters = [*function.args.posonlyargs, *function.args.args]
+        self._own_name = parameters[0].arg if parameters else None
+
+    def visit(self, node: Any) -> Any:
+        """The rewritten form of an expression, or of a part of one."""
+        rewrite = getattr(self, f"_{type(node).__name__.lower()}", None)
+        if rewrite is None:
+            return mapped(node, self.visit)
+        return ast.copy_location(rewrite(node), node)
+
+    def for_target(self, target: ast.expr, value: ast.expr) -> ast.expr:
+        """A rewritten value, as it is assigned to a target."""
+        if not isinstance(target, ast.Tuple | ast.List):
+            return value
+        if any(isinstance(each, ast.Starred) for each in target.elts):
+            return hook("native", value)
+        return hook("unpacked", value, ast.Constant(len(target.elts)))
+
+    def pattern(self, node: Any) -> Any:
+        """The rewritten form of a pattern."""
+        if isinstance(node, ast.MatchSingleton):
+            return ast.copy_location(
+                ast.MatchClass(hook_value(f"Is{node.value}"), [], [], []), node
+            )
+        own = mapped(
+            node, lambda each: self.pattern(each) if isinstance(each, ast.pattern) else each
+        )
+        if not isinstance(node, ast.MatchSequence | ast.MatchMapping | ast.MatchClass):
+            return own
+        return ast.copy_location(ast.MatchClass(hook_value("Followed"), [own], [], []), node)
+
+    # --- one method for each kind of expression, by its name --------------------------------------
+
+    def _lambda(self, node: ast.Lambda) -> ast.expr:
+        return ast.Lambda(mapped(node.args, self.visit), self._double(node).body)
+
+    def _arg(self, node: ast.arg) -> ast.arg:
+        return ast.arg(node.arg)
+
+    def _call(self, node: ast.Call) -> ast.expr:
+        arguments = [self.visit(each) for each in node.args]
+        is_super = isinstance(node.func, ast.Name) and node.func.id == "super"
+        if is_super and not arguments and self._own_name:  # it may now be in an inner function
+            arguments = [load("__class__"), load(self._own_name)]
+        function = hook("callee", self.visit(node.func))
+        return ast.Call(function, arguments, [self.visit(each) for each in node.keywords])
+
+    def _starred(self, node: ast.Starred) -> ast.expr:
+        value = self.visit(node.value)
+        return ast.Starred(hook("native", value) if type(node.ctx) is ast.Load else value, node.ctx)
+
+    def _attribute(self, node: ast.Attribute) -> ast.expr:
+        value = self.visit(node.value)
+        if not isinstance(node.ctx, ast.Load):
+            return ast.Attribute(hook("writable", value), node.attr, node.ctx)
+        if node.attr == "__dict__":
+            return hook("attributes", value)
+        if node.attr == "__class__":
+            return ast.Call(hook("callee", hook_value("class_of")), [value], [])
+        return ast.Attribute(value, node.attr, node.ctx)
+
+    def _subscript(self, node: ast.Subscript) -> ast.expr:
+        value, key = self.visit(node.value), self.visit(node.slice)
+        if isinstance(node.ctx, ast.Load):
+            return hook("item", value, key)
+        return ast.Subscript(hook("writable", value), key, node.ctx)
+
+    def _slice(self, node: ast.Slice) -> ast.expr:
+        parts = (each or ast.Constant(None) for each in (node.lower, node.upper, node.step))
+        return hook("new_slice", *map(self.visit, parts))
+
+    def _compare(self, node: ast.Compare) -> ast.expr:
+        if not any(isinstance(each, _UNASKED) for each in node.ops):
+            return mapped(node, self.visit)
+        if len(node.ops) > 1:
+            return unsupported("a chain of comparisons with `is` or `in`", "Join them with `and`.")
+        name = "identical" if isinstance(node.ops[0], ast.Is | ast.IsNot) else "is_in"
+        test = hook(name, self.visit(node.left), self.visit(node.comparators[0]))
+        return test if isinstance(node.ops[0], ast.Is | ast.In) else ast.UnaryOp(ast.Not(), test)
+
+    def _binop(self, node: ast.BinOp) -> ast.expr:
+        if isinstance(node.op, ast.Mod):
+            return hook("modulo", self.visit(node.left), self.visit(node.right))
+        return mapped(node, self.visit)
+
+    def _joinedstr(self, node: ast.JoinedStr) -> ast.expr:
+        return hook("formatted", *map(self.visit, node.values))
+
+    def _formattedvalue(self, node: ast.FormattedValue) -> ast.expr:
+        conversion = ast.Constant("" if node.conversion < 0 else chr(node.conversion))
+        specification = self.visit(node.format_spec or ast.Constant(""))
+        return ast.Tuple([self.visit(node.value), conversion, specification], ast.Load())
+
+    def _items(self, elements: list[ast.expr]) -> ast.expr:
+        parts = [
+            ast.Starred(hook("spliced", self.visit(each.value)), ast.Load())
+            if isinstance(each, ast.Starred)
+            else self.visit(each)
+            for each in elements
+        ]
+        return ast.List(parts, ast.Load())
+
+    def _list(self, node: ast.List) -> ast.expr:
+        is_read = isinstance(node.ctx, ast.Load)
+        return hook("sequence", self._items(node.elts)) if is_read else mapped(node, self.visit)
+
+    def _tuple(self, node: ast.Tuple) -> ast.expr:
+        if isinstance(node.ctx, ast.Load) and any(type(it) is ast.Starred for it in node.elts):
+            return hook("new_tuple", self._items(node.elts))
+        return mapped(node, self.visit)
+
+    def _set(self, node: ast.Set) -> ast.expr:
+        if not any(isinstance(each, ast.Starred) for each in node.elts):
+            return mapped(node, self.visit)
+        parts = (
+            it.value if isinstance(it, ast.Starred) else ast.Tuple([it], ast.Load())
+            for it in node.elts
+        )
+        return hook("new_set", *map(self.visit, parts))
+
+    def _listcomp(self, node: _Comprehension) -> ast.expr:
+        """``(x for x in xs if c)`` becomes a function that passes each x to the body of a loop."""
+        if any(each.is_async for each in node.generators) or self._leaks_variable(node):
+            return unsupported("`:=` for a variable outside a comprehension", "Use a `for` loop.")
+        is_dict = isinstance(node, ast.DictComp)
+        element = ast.Tuple([node.key, node.value], ast.Load()) if is_dict else node.elt  # type: ignore[union-attr]
+        result: ast.expr = ast.Call(load("__consumer__"), [self.visit(element)], [])
+        for clause in reversed(node.generators):
+            for test in reversed(clause.ifs):
+                result = ast.IfExp(self.visit(test), result, ast.Constant(None))
+            # Only a comprehension can assign to a target within an expression.
+            single = ast.Tuple([self.for_target(clause.target, load("__element__"))], ast.Load())
+            binding = ast.comprehension(self.visit(clause.target), single, [], 0)
+            body = ast.Subscript(ast.ListComp(result, [binding]), ast.Constant(0), ast.Load())
+            is_first = clause is node.generators[0]
+            source = load("__source__") if is_first else self.visit(clause.iter)
+            result = hook("each", source, _function(["__element__"], body))
+        producer = _function(["__source__", "__consumer__"], result)
+        generator = hook("generated", self.visit(node.generators[0].iter), producer)
+        kind = _COLLECTED.get(type(node))
+        return hook("collected", ast.Constant(kind), generator) if kind else generator
+
+    _setcomp = _dictcomp = _generatorexp = _listcomp
+
+    def _leaks_variable(self, node: _Comprehension) -> bool:
+        """Whether ``:=`` in a comprehension assigns a variable that is used outside it."""
+        inner = set(ast.walk(node))
+        names = {each.target.id for each in inner if isinstance(each, ast.NamedExpr)}
+        outer = (each for each in ast.walk(self._function) if each not in inner) if names else ()
+        return any(getattr(each, "id", getattr(each, "arg", None)) in names for each in outer)

@@ -1,0 +1,253 @@
+"""Describes the objects of a symbolic run, and builds new objects from descriptions.
+
+Every path begins with objects that are built anew, so nothing that a path changes needs undoing.
+An object that is met twice is described once, and referred to by its address: aliases are kept.
+"""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Hashable, Iterable
+from dataclasses import dataclass
+from enum import Enum
+from functools import reduce
+from types import FunctionType, ModuleType
+from typing import Any
+
+from model_check.proof.interpreter.terms import ONE, Sym
+from model_check.proof.symbolic.descriptions import (
+    ATOMS,
+    NO_ROWS,
+    Address,
+    Compound,
+    Constant,
+    Description,
+    Integer,
+    OneOf,
+    Opaque,
+    Reference,
+    Rows,
+    Subset,
+    concatenated,
+    with_terms,
+)
+from model_check.proof.symbolic.execution import RUN
+from model_check.proof.symbolic.formulas import at
+from model_check.proof.symbolic.objects import assembled, blank, contents, fill, is_value_kind
+from model_check.proof.symbolic.scalars import choice, decided, number
+from model_check.proof.symbolic.stand_ins import ListStore, StandIn, Store, SubsetStore, Unknown
+
+_UNCHANGING = (Enum, type, ModuleType, logging.Logger, BaseException)
+_DEEPEST = 60
+
+
+@dataclass(frozen=True, slots=True)
+class Encoding:
+    """The kind of a `Compound` that stands for the encoded form of its only part."""
+
+    name: str
+    kind: type
+    """`str` or `bytes`."""
+
+
+class Describer:
+    """Describes values that may share objects."""
+
+    def __init__(self, known: dict[int, Address] | None = None, *, is_copy: bool = False) -> None:
+        """``known`` has the addresses of objects by their ids. The description of a copy has no
+        references, and shares nothing."""
+        self._known = dict(known or {})
+        self._is_copy = is_copy
+        self.mutable: list[Any] = []
+        """The mutable objects that it has met."""
+
+    def describe(self, thing: Any, address: Address = ()) -> Description:
+        """The description of a value that lies at an address."""
+        kind = type(thing)
+        if kind in ATOMS or issubclass(kind, _UNCHANGING):
+            return Constant(thing)
+        if kind is Rows:
+            return thing  # type: ignore[no-any-return]
+        if issubclass(kind, StandIn) and not issubclass(kind, Store):
+            return thing.description()  # type: ignore[no-any-return]
+        if id(thing) in self._known:
+            return Reference(self._known[id(thing)])
+        if issubclass(kind, SubsetStore) and thing.real is not None:
+            return self.describe(thing.real, address)
+        if id(thing) in RUN.shared and not self._is_looked_into(thing):
+            return Constant(thing)
+        return self.describe_parts(thing, address)
+
+    def _is_looked_into(self, shared: object) -> bool:
+        """Whether a shared object is described by its parts, as equal objects of a server are."""
+        parts = None if callable(shared) else contents(shared)
+        return parts is not None and (self._is_copy or is_value_kind(parts.kind))
+
+    def describe_parts(self, thing: Any, address: Address) -> Description:
+        """The description of an object by its parts, even if it is known."""
+        if len(address) > _DEEPEST:
+            RUN.refuse("objects that are nested without end", "Keep the log in a flat list.")
+        if isinstance(thing, SubsetStore):
+            return self._of_subset(thing, address)
+        found = contents(thing)
+        if found is None:
+            RUN.refuse(
+                f"a {type(thing).__qualname__} that outlives a step, or an iteration of a loop",
+                "Keep only numbers, strings, containers and objects of your own classes. Let the "
+                "adapter replace files, sockets and threads by plain objects.",
+            )
+        self._met(thing, found.kind, address)
+        keys = tuple(map(_as_key, found.keys))
+        if found.kind in (set, frozenset):
+            keys = tuple(sorted(keys, key=repr))
+        is_frozen = id(thing) in RUN.frozen and not self._is_copy
+        return Compound(found.kind, keys, self._of_all(found.values, address), is_frozen)
+
+    def _met(self, thing: object, kind: Any, address: Address) -> None:
+        if not is_value_kind(kind):
+            self.mutable.append(thing)
+            if not self._is_copy:
+                self._known.setdefault(id(thing), address)
+
+    def _of_all(self, values: Iterable[Any], address: Address) -> tuple[Description, ...]:
+        return tuple([self.describe(it, (*address, place)) for place, it in enumerate(values)])
+
+    def _of_subset(self, thing: SubsetStore, address: Address) -> Description:
+        self._met(thing, thing.kind, address)
+        if thing.real is not None:
+            return Compound(SubsetStore, (), self._of_all([thing.real], address))
+        parts = self._of_all(thing.stored.values(), address)
+        return Subset(thing.kind, (*thing.has,), (*thing.has.values(),), parts, thing.is_sorted)
+
+
+def _as_key(key: Any) -> Hashable:
+    """A key of a dict or a member of a set, as a constant."""
+    if type(key) is str or type(key) is int or id(key) in RUN.shared:
+        return key
+    key = decided(key)
+    if not is_constant(key):
+        RUN.refuse(
+            f"a {type(key).__qualname__} as a key of a dict or a member of a set",
+            "Name servers by numbers or strings.",
+        )
+    return key  # type: ignore[no-any-return]
+
+
+def is_constant(thing: object) -> bool:
+    """Whether a value has no unknowns, and can never change."""
+    if type(thing) in ATOMS or issubclass(type(thing), Enum | type):
+        return True
+    found = None if isinstance(thing, StandIn | FunctionType) else contents(thing)
+    if found is None or not is_value_kind(found.kind):
+        return False
+    return all(map(is_constant, (*found.keys, *found.values)))
+
+
+def described(thing: object) -> Description:
+    """The description of a value."""
+    return Describer().describe(thing)
+
+
+def copy_described(thing: object) -> Description:
+    """The description of a deep copy of a value, in which nothing is met twice."""
+    return Describer(is_copy=True).describe(thing)
+
+
+class Builder:
+    """Builds values that may share objects."""
+
+    def __init__(self, known: dict[Address, Any] | None = None, *, freezes: bool = False) -> None:
+        """``known`` has objects by their addresses."""
+        self._known = dict(known or {})
+        self._freezes = freezes
+
+    def build(self, value: Description, address: Address = ()) -> Any:
+        """A new value with this description."""
+        match value:
+            case Constant():
+                return value.value
+            case Integer():
+                return number(value.term)
+            case Compound():
+                return self._compound(value, address)
+            case OneOf():
+                return choice(value)
+            case Opaque():
+                return Unknown(value.kind)
+            case Reference():
+                return self._known[value.address]
+            case Subset():
+                thing = self._known[address] = Store.classes["subset"](value.kind)
+                self.refill(thing, value, address)
+                return thing
+            case _:
+                return value
+
+    def _compound(self, value: Compound, address: Address) -> Any:
+        if isinstance(value.kind, Encoding):
+            return Store.classes["encoded"](value.kind, value.parts[0])
+        if is_value_kind(value.kind):
+            return assembled(value.kind, value.keys, self._all(value.parts, address))
+        thing = self._known[address] = blank(value.kind)
+        self.refill(thing, value, address)
+        return thing
+
+    def _all(self, parts: tuple[Description, ...], address: Address) -> list[Any]:
+        return [self.build(part, (*address, place)) for place, part in enumerate(parts)]
+
+    def refill(self, thing: Any, value: Description, address: Address) -> None:
+        """Give a mutable object the parts of a description."""
+        assert isinstance(value, Compound | Subset)
+        values = self._all(value.parts, address)
+        if isinstance(value, Subset):
+            thing.has = dict(zip(value.keys, value.has, strict=True))
+            thing.stored = dict(zip(value.keys, values, strict=False))
+            thing.is_sorted = value.is_sorted
+            thing.real = None
+        elif value.kind is SubsetStore:
+            (thing.real,) = values
+        else:
+            fill(thing, value.kind, value.keys, values)
+        if self._freezes or (isinstance(value, Compound) and value.is_frozen):
+            RUN.frozen[id(thing)] = thing
+
+
+def built(value: Description) -> Any:
+    """A new value with this description."""
+    return Builder().build(value)
+
+
+def as_row(element: object) -> Rows:
+    """One element of a list as `Rows`. It is frozen, since the rows would miss a change of it."""
+    describer = Describer(is_copy=True)
+    form = describer.describe(element)
+    RUN.frozen.update((id(each), each) for each in describer.mutable)
+    if _has_rows(form):
+        RUN.refuse(
+            "a list of unknown length within the elements of another",
+            "Keep only numbers and strings in an entry, and send one batch to a server in a step.",
+        )
+    return Rows(ONE, (form,))
+
+
+def _has_rows(value: Description) -> bool:
+    return isinstance(value, Rows | Subset) or (
+        isinstance(value, Compound) and any(map(_has_rows, value.parts))
+    )
+
+
+def as_rows(items: Iterable[Any]) -> Rows:
+    """The `ListStore.items` of a list, as one `Rows`."""
+    return reduce(concatenated, (it if type(it) is Rows else as_row(it) for it in items), NO_ROWS)
+
+
+def element_of(rows: Rows, position: Sym) -> Any:
+    """The element at a position, with a path for each form that it may have."""
+    cases = [(at(when, position), form) for when, form in rows.cases()]
+    form = cases[0 if len(cases) == 1 else RUN.choose([when for when, _ in cases])][1]
+    return Builder(freezes=True).build(with_terms(form, lambda term: at(term, position)))
+
+
+def items_of(sequence: Any) -> list[Any]:
+    """The `ListStore.items` of a list, a tuple or a stand-in for one."""
+    return sequence.items if isinstance(sequence, ListStore) else list(sequence)

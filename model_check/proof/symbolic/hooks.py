@@ -1,0 +1,151 @@
+"""All that rewritten code calls. It finds this module as the built-in name `NAME`."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, nullcontext
+from types import FunctionType
+from typing import Any
+
+from model_check.proof.symbolic.branches import Signal
+from model_check.proof.symbolic.calls import prepare_class
+from model_check.proof.symbolic.execution import MOST_STATEMENTS, RUN, Place
+from model_check.proof.symbolic.iteration import Body, Generated, as_generated, require_restorable
+from model_check.proof.symbolic.lists import sequence
+from model_check.proof.symbolic.objects import is_transparent
+from model_check.proof.symbolic.operations import identical
+from model_check.proof.symbolic.primitives import is_caught
+from model_check.proof.symbolic.stand_ins import Unknown
+from model_check.proof.symbolic.subsets import SymbolicSubset
+
+__all__ = [
+    *("Producer", "attributes", "callee", "is_in", "each", "formatted", "identical", "in_place"),
+    *("item", "modulo", "new_set", "repeat", "sequence", "spliced", "unpacked", "writable"),
+]
+
+NAME = "__symbolic__"
+BREAK = Signal.BREAK
+run = RUN
+new_slice = slice
+class_of = type
+module_names = globals
+LOADED: list[Callable[[dict[str, Any]], None]] = []
+"""Each gets the globals of every module that is rewritten, once that has run."""
+
+
+def at(place: Place) -> None:
+    """Note that a statement begins."""
+    if place[0] not in RUN.own_files:
+        RUN.path.places[place] = None
+    RUN.statements += 1
+    if RUN.statements > MOST_STATEMENTS:
+        RUN.refuse("a loop that does not seem to end", "Look at its condition.")
+
+
+def new_tuple(items: list[Any]) -> Any:
+    """A tuple with these `ListStore.items`."""
+    return sequence(items, tuple)
+
+
+def generated(iterable: Any, producer: Callable[[Any, Body], Any]) -> Generated:
+    """A generator expression. ``producer`` passes its elements for an iterable to a body."""
+    source = as_generated(iterable)
+    return Generated(lambda body: producer(source, body))
+
+
+def collected(kind: str, elements: Generated) -> Any:
+    """A comprehension of a ``list``, a ``set`` or a ``dict``."""
+    return getattr(RUN.models, f"to_{kind}")(elements)
+
+
+def native(iterable: Any) -> Any:
+    """The iterable of a loop that Python runs itself."""
+    require_restorable(iterable)
+    return as_generated(iterable)
+
+
+def change_variable(closure: FunctionType) -> None:
+    """Note that the variable in the closure of a function is about to be assigned."""
+    for cell in closure.__closure__ or ():
+        RUN.require_writable(cell)
+
+
+def caught(kinds: Any = BaseException) -> Any:
+    """The classes for an ``except`` clause, which must not take an interruption."""
+    error = sys.exc_info()[1]
+    return BaseException if error is not None and is_caught(error, kinds) else ()
+
+
+@contextmanager
+def handling() -> Iterator[None]:
+    """Within this, an exception may be caught."""
+    RUN.handlers += 1
+    try:
+        yield
+    finally:
+        RUN.handlers -= 1
+
+
+def context(manager: Any) -> Any:
+    """The context manager of a ``with`` statement."""
+    kind = type(manager)
+    if kind.__module__ == "_thread":  # a lock of the module
+        return nullcontext(True)
+    if not is_transparent(kind):
+        RUN.refuse(f"`with` on a {kind.__qualname__}", "Let the adapter put a plain object there.")
+    return manager
+
+
+@contextmanager
+def importing() -> Iterator[None]:
+    """Within this, a module may be imported. All that it makes is shared."""
+    known = set(sys.modules)
+    with RUN.plainly():
+        yield
+    RUN.share([module for name, module in sys.modules.items() if name not in known])
+
+
+def unsupported(what: str, remedy: str) -> None:
+    """Refuse a construct of Python."""
+    RUN.refuse(what, remedy)
+
+
+def loaded(names: dict[str, Any]) -> None:
+    """Prepare the classes of a module that has run."""
+    for value in [*names.values()]:
+        is_own = isinstance(value, type) and value.__module__ == names.get("__name__")
+        if is_own and RUN.models and is_transparent(value):
+            prepare_class(value)
+    for listener in LOADED:
+        listener(names)
+
+
+class _Testing(type):
+    """The class of the classes below, for which `isinstance` calls ``test``."""
+
+    def __instancecheck__(cls, value: object) -> bool:
+        return bool(cls.test(value))  # type: ignore[attr-defined]
+
+
+class Followed(int, metaclass=_Testing):
+    """The pattern ``Followed(p)`` matches what p does, and refuses a value whose content is not
+    followed. Python would silently not match that. A subclass of `int` matches its subject itself.
+    """
+
+    @staticmethod
+    def test(value: Any) -> bool:
+        """Refuse a value whose structure is not known."""
+        is_container = type(value) is SymbolicSubset and value.kind in (list, dict)
+        if is_container or (type(value) is Unknown and value.kind not in (str, float, bytes)):
+            value.refuse()
+        return True
+
+
+def _singleton(constant: object) -> type:
+    test = staticmethod(lambda value: identical(value, constant))
+    return _Testing(f"Is{constant}", (), {"test": test})
+
+
+IsNone, IsTrue, IsFalse = map(_singleton, (None, True, False))
+"""The patterns ``None``, ``True`` and ``False``, which Python tests with ``is``."""

@@ -1,0 +1,62 @@
+"""Makes Python rewrite each module that it imports from now on, other than its own library.
+
+The process stays so until it ends. Modules of raft-ref's own Raft are imported anew, so that a
+user's adapter, or one for that Raft, gets them rewritten too.
+"""
+
+from __future__ import annotations
+
+import ast
+import builtins
+import importlib.util
+import os
+import sys
+import sysconfig
+from functools import cache
+from importlib.machinery import SourceFileLoader
+from types import CodeType, ModuleType
+
+from model_check.proof.symbolic import hooks
+from model_check.proof.symbolic.execution import RUN
+from model_check.proof.symbolic.rewriting import rewritten_module
+
+_NEVER_IN_A_STEP = ("model_check", "spec", "pytest", "_pytest", "pluggy", "hypothesis", "z3")
+"""Large packages that a file with an adapter may import, such as a file of tests."""
+_MODELS = os.path.join(os.path.dirname(__file__), "python_models.py")
+
+
+def rewritten_code(file: str) -> CodeType:
+    """The code of a file, in which each function has both bodies."""
+    with open(file, "rb") as source:
+        tree = ast.parse(source.read(), file)
+    RUN.files.add(file)
+    return compile(rewritten_module(tree, file), file, "exec", dont_inherit=True)
+
+
+def _is_rewritten(name: str, file: str) -> bool:
+    is_standard = file.startswith(sysconfig.get_path("stdlib")) and "-packages" not in file
+    return not is_standard and name.partition(".")[0] not in _NEVER_IN_A_STEP
+
+
+@cache
+def rewrite_imports() -> None:
+    """Begin to rewrite. A later call does nothing."""
+    setattr(builtins, hooks.NAME, hooks)
+    sys.dont_write_bytecode = True
+    models = ModuleType(f"{__package__}.python_models")
+    models.__file__ = _MODELS
+    sys.modules[models.__name__] = models
+    RUN.own_files.add(_MODELS)
+    exec(rewritten_code(_MODELS), vars(models))  # noqa: S102 - a file of this package
+    RUN.models = models
+    for name in [each for each in sys.modules if each.partition(".")[0] == "raft_ref"]:
+        del sys.modules[name]
+    plain_code = SourceFileLoader.get_code
+
+    def get_code(loader: SourceFileLoader, name: str) -> CodeType | None:
+        if _is_rewritten(name, loader.path):
+            return rewritten_code(loader.path)
+        return plain_code(loader, name)
+
+    SourceFileLoader.get_code = get_code  # type: ignore[method-assign, assignment]
+    importlib.invalidate_caches()

@@ -1,0 +1,277 @@
+"""Runs the loops of rewritten code, and stands in for ranges and generators of unknown length.
+
+The body of a loop is a function. It returns None to go on, a `Signal`, or a tuple with the value
+that the enclosing function returns. A generator is a function too, which calls such a body with
+each element. So any loop, however deep in generators, comes down to one over a list or a range.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator
+from inspect import GEN_CREATED, getgeneratorstate
+from types import FunctionType, GeneratorType
+from typing import Any, TypeAlias
+
+from model_check.proof.interpreter.terms import ZERO, Sym, term_of
+from model_check.proof.symbolic.branches import Signal, Snapshot, with_merged_paths
+from model_check.proof.symbolic.descriptions import Opaque, Rows
+from model_check.proof.symbolic.execution import RUN, StartOver
+from model_check.proof.symbolic.formulas import within
+from model_check.proof.symbolic.heap import element_of
+from model_check.proof.symbolic.lists import SymbolicList, sequence
+from model_check.proof.symbolic.loops import run_loop
+from model_check.proof.symbolic.scalars import any_integer, greater, index_term, number, term_from
+from model_check.proof.symbolic.stand_ins import StandIn, Unknown, may_raise
+from model_check.proof.symbolic.subsets import real
+
+Body: TypeAlias = Callable[[Any], Any]
+
+PRODUCER = "__producer__"
+"""The name of the function in a rewritten generator that passes its elements to a body."""
+LONGEST_UNROLLED = 9
+"""A known range that is longer is summarised too, since each iteration may add paths."""
+
+_FORKING: set[object] = set()
+"""The loops in which several iterations have had more than one path."""
+
+
+class SymbolicRange(StandIn):
+    """A range with an unknown bound."""
+
+    __slots__ = ("first", "length", "stride")
+
+    def __init__(self, first: Sym, length: Sym, stride: int) -> None:
+        self.first = first
+        self.length = length
+        self.stride = stride
+
+    def description(self) -> Any:
+        """Refuse to be kept: it is no plain value."""
+        self.refuse()
+
+    @property  # type: ignore[misc]
+    def __class__(self) -> type:
+        return range
+
+    def __bool__(self) -> bool:
+        return RUN.decide(self.length > 0)
+
+    def __getitem__(self, key: Any) -> Any:
+        if type(key) is slice:
+            return RUN.models.to_list(self)[key] if key != slice(None, None, -1) else reversed(self)
+        index = index_term(key)
+        position = index + self.length if RUN.decide(index < 0) else index
+        if not RUN.decide(within(position, self.length)):
+            raise IndexError("range object index out of range")
+        return number(self.first + position * self.stride)
+
+    def __reversed__(self) -> Any:
+        last = self.first + (self.length - 1) * self.stride
+        return SymbolicRange(last, self.length, -self.stride)
+
+    def __contains__(self, value: object) -> bool:
+        term = term_from(value)
+        if term is None or abs(self.stride) != 1:
+            self.refuse()
+        return RUN.decide(within((term - self.first) * self.stride, self.length))
+
+    def __iter__(self) -> Iterator[Any]:
+        return iter(RUN.models.to_list(self))
+
+    __eq__ = __len__ = __getattr__ = StandIn.refuse
+    __hash__ = StandIn.__hash__
+
+
+def range_of(*arguments: Any) -> Any:
+    """`range`, for bounds that may be unknown."""
+    if not any(issubclass(type(each), StandIn) for each in arguments):
+        return range(*arguments)
+    start, stop, step = (0, *arguments, 1) if len(arguments) == 1 else (*arguments, 1)[:3]
+    stride = range(0, 0, step).step
+    first = index_term(start)
+    distance = (index_term(stop) - first) * (1 if stride > 0 else -1)
+    count = distance if abs(stride) == 1 else (distance + abs(stride) - 1) // abs(stride)
+    return SymbolicRange(first, greater(count, ZERO), stride)
+
+
+def as_symbolic(known: range) -> SymbolicRange:
+    """A known range, in the form that takes unknown indexes."""
+    return SymbolicRange(term_of(known.start), term_of(len(known)), known.step)
+
+
+class Generated:
+    """A generator. It can be consumed once, by one loop or one call of `next`."""
+
+    def __init__(self, producer: Callable[[Body], Any]) -> None:
+        self.producer: Callable[[Body], Any] | None = producer
+        self.is_exhausted = False
+
+    def run(self, body: Body) -> Any:
+        """Pass each element to a body, and return the result by which that has ended the loop."""
+        producer = self.producer
+        if self.is_exhausted:
+            return None
+        if producer is None:
+            RUN.refuse(
+                "a generator that is resumed after a part of it was used",
+                "Collect its elements in a list, and use an index.",
+            )
+        RUN.require_writable(self).producer = None
+        signal = producer(body)
+        self.is_exhausted = signal is None
+        return signal
+
+    def __iter__(self) -> Iterator[Any]:
+        return iter(RUN.models.to_list(self))
+
+    def __next__(self) -> Any:
+        return RUN.models.next_of(self)
+
+
+class Producer:
+    """What a rewritten generator yields in place of its elements."""
+
+    is_expected = False
+
+    def __init__(self, function: Callable[[Body], Any]) -> None:
+        if not Producer.is_expected:
+            RUN.refuse(
+                "a generator that a library consumes", "Pass `list(...)` of it to the library."
+            )
+        Producer.is_expected = False
+        self.function = function
+
+
+def as_generated(value: Any) -> Any:
+    """A `Generated` for a new generator of a rewritten function; any other value as it is."""
+    is_rewritten = type(value) is GeneratorType and PRODUCER in value.gi_code.co_varnames
+    if not is_rewritten:
+        return value
+    if getgeneratorstate(value) != GEN_CREATED or id(value) in RUN.unrestorable:
+        return Generated(None)  # type: ignore[arg-type]  # it refuses any use
+    Producer.is_expected = True
+    return Generated(next(value).function)
+
+
+def require_restorable(iterator: object) -> None:
+    """Refuse to advance an iterator that another path needs as it is."""
+    if isinstance(iterator, Iterator) and type(iterator) is not Generated:
+        RUN.require_writable(iterator)
+        if id(iterator) in RUN.unrestorable:
+            RUN.refuse("an iterator that is advanced within a loop", "Use a list and an index.")
+
+
+def each(iterable: Any, body: Body) -> Any:
+    """Run a ``for`` loop, and return the result by which its body has ended it, or None."""
+    iterable = as_generated(real(iterable))
+    kind = type(iterable)
+    if kind is Generated:
+        return iterable.run(body)
+    if kind is SymbolicList:
+        return _each_in_list(iterable, body)
+    if kind is range and len(iterable) > LONGEST_UNROLLED and not RUN.chance:
+        iterable = as_symbolic(iterable)
+    if type(iterable) is SymbolicRange:
+        first, stride = iterable.first, iterable.stride
+        return run_loop(lambda k: body(number(first + k * stride)), iterable.length)
+    if kind is Unknown:
+        may_raise()
+        count = any_integer(0, 2 if RUN.chance else None)
+        unknowns = [Unknown()] * count if RUN.chance else [Rows(count.term, (Opaque(None),))]
+        return each(sequence(unknowns), body)
+    if type(getattr(kind, "__iter__", None)) is FunctionType and not issubclass(kind, StandIn):
+        iterator = RUN.models.called(kind.__iter__, iterable)
+        if iterator is not iterable:
+            return each(iterator, body)
+    require_restorable(iterable)
+    return _each_known(iterable, body)
+
+
+def _each_known(elements: Iterable[Any], body: Body) -> Any:
+    loop = _KnownLoop(body)
+    for element in elements:
+        if (signal := loop.iterate(element)) is not None:
+            return signal
+    return None
+
+
+class _KnownLoop:
+    """A loop whose iterations are run one by one. Once two of them have forked, the run starts
+    over, and from then on merges the paths of each iteration of that loop."""
+
+    def __init__(self, body: Body) -> None:
+        self._body = body
+        self._site = None if RUN.chance else (getattr(body, "__code__", None), RUN.place())
+        self._forked = 0
+
+    def iterate(self, element: object) -> Any:
+        """Run the body for an element."""
+        body = self._body
+        if self._site in _FORKING:
+            return with_merged_paths(lambda: body(element))
+        forks = RUN.forks
+        signal = body(element)
+        self._forked += RUN.forks != forks and signal is None
+        if self._forked > 1:
+            _FORKING.add(self._site)
+            RUN.interrupt(StartOver())
+        return signal
+
+
+def _each_in_list(values: SymbolicList, body: Body) -> Any:
+    loop = _KnownLoop(body)
+    place = 0
+    while place < len(values.items):
+        item = values.items[place]
+        was_known = values.is_known
+        old = values.items
+        signal = _each_in_rows(values, item, body) if type(item) is Rows else loop.iterate(item)
+        if signal is not None:
+            return signal
+        if not (was_known and values.is_known):
+            _require_unchanged(values, len(old))
+        place += 1
+    return None
+
+
+def _each_in_rows(values: SymbolicList, rows: Rows, body: Body) -> Any:
+    def iteration(k: Sym) -> Any:
+        old = values.items
+        signal = body(element_of(rows, k))
+        if signal is None and values.items is not old:
+            _require_unchanged(values, -1)
+        return signal
+
+    return run_loop(iteration, rows.length)
+
+
+def _require_unchanged(values: SymbolicList, count: int) -> None:
+    if len(values.items) != count:
+        RUN.refuse(
+            "a change of a list of unknown length within a loop over it",
+            "Loop over a copy, or leave the loop after the change.",
+        )
+
+
+def repeat(test: Callable[[], object] | None, body: Callable[[], Any]) -> Any:
+    """Run a ``while`` loop, and return the result by which its body has ended it, or None.
+
+    Iterations are run one by one as long as the inputs do not matter for the test; or, in a loop
+    without a test, for the body."""
+
+    def iteration(_: object = None) -> Any:
+        return body() if test is None or test() else Signal.DONE
+
+    loop = _KnownLoop(iteration)
+    probe = iteration if test is None else lambda: bool(test())
+    while RUN.chance or not RUN.recorded(lambda: _asks(probe)):
+        if (signal := loop.iterate(None)) is not None:
+            return None if signal is Signal.DONE else signal
+    return run_loop(iteration)
+
+
+def _asks(function: Callable[[], object]) -> bool:
+    """Whether a function asks anything about the unknowns. Its effects are undone."""
+    questions = RUN.questions
+    Snapshot(function).outcomes(function)
+    return RUN.questions != questions

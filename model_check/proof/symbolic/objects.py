@@ -1,0 +1,248 @@
+"""Takes Python objects apart, and puts them together, without running any of their code.
+
+An object has a *kind*, which is mostly its class, and *values*, each with a key. A *value object*,
+such as a tuple or a frozen dataclass, has no identity that a change could show. All others are
+mutable, and are first made `blank`, so that they can be parts of themselves.
+"""
+
+from __future__ import annotations
+
+import sys
+from collections import Counter, OrderedDict, UserDict, defaultdict, deque
+from collections.abc import Hashable, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field
+from enum import Enum
+from functools import cache, partial
+from types import (
+    BuiltinMethodType,
+    CellType,
+    CodeType,
+    FunctionType,
+    MemberDescriptorType,
+    MethodType,
+    SimpleNamespace,
+)
+from typing import Any, NamedTuple
+
+from model_check.proof.symbolic.descriptions import Rows
+from model_check.proof.symbolic.execution import RUN
+from model_check.proof.symbolic.stand_ins import ListStore, Store
+
+_DICTS = (dict, defaultdict, Counter, OrderedDict)
+_BUILT_IN_BASES = frozenset({object, tuple, SimpleNamespace, UserDict, *_DICTS})
+_BASE_MODULES = ("abc", "typing", "collections.abc", "contextlib")
+"""The modules whose classes add no state, and only call the methods of their subclass."""
+_OWN_PACKAGE = __name__.rpartition(".")[0]
+
+
+class Contents(NamedTuple):
+    """The parts of an object."""
+
+    kind: Any
+    keys: tuple[Hashable, ...]
+    values: tuple[Any, ...]
+
+
+class Attribute(NamedTuple):
+    """The key of an attribute of a dict, whose other keys are those of its items."""
+
+    name: str
+
+
+@dataclass(frozen=True, slots=True)
+class Closure:
+    """The kind of a function that was made while a server ran."""
+
+    code: CodeType
+    module: dict[str, Any] = field(compare=False)
+    """Its globals."""
+
+
+@cache
+def is_transparent(kind: type) -> bool:
+    """Whether all state of a class's instances is in their attributes and items, and all its own
+    methods are rewritten."""
+    return not issubclass(kind, Enum | type) and all(map(_is_plain_base, kind.__mro__))
+
+
+def _is_plain_base(kind: type) -> bool:
+    if kind in _BUILT_IN_BASES or kind.__module__ in _BASE_MODULES:
+        return True
+    file = getattr(sys.modules.get(kind.__module__), "__file__", None)
+    is_generated = "__dataclass_fields__" in vars(kind) or "_fields" in vars(kind)
+    is_known = file in RUN.files or is_generated or kind.__module__.startswith(_OWN_PACKAGE)
+    return is_known and "__del__" not in vars(kind)
+
+
+@cache
+def is_value_kind(kind: Any) -> bool:
+    """Whether the objects of a kind are value objects."""
+    if not isinstance(kind, type):
+        return True
+    if issubclass(kind, tuple | frozenset | MethodType | BuiltinMethodType | partial):
+        return True
+    options = vars(kind).get("__dataclass_params__")
+    return bool(options and options.frozen and options.eq)
+
+
+@cache
+def _slots(kind: type) -> dict[str, MemberDescriptorType]:
+    bases = [base for base in reversed(kind.__mro__) if base is not SimpleNamespace]
+    members = (each for base in bases for each in vars(base).items())
+    return {name: it for name, it in members if type(it) is MemberDescriptorType}
+
+
+def attributes_of(thing: Any) -> dict[str, Any]:
+    """The attributes that an instance itself has."""
+    kind = type(thing)
+    found = dict(object.__getattribute__(thing, "__dict__")) if kind.__dictoffset__ else {}
+    for name, slot in _slots(kind).items():
+        with suppress(AttributeError):
+            found[name] = slot.__get__(thing)
+    return found
+
+
+def contents(thing: Any) -> Contents | None:
+    """The parts of an object; None if it has none, or hides some."""
+    kind = type(thing)
+    if kind is dict:
+        return Contents(dict, tuple(thing), tuple(thing.values()))
+    if kind in (tuple, list, deque):
+        return Contents(kind, (), tuple(thing)) if kind is not deque or not thing.maxlen else None
+    if kind in (set, frozenset):
+        return Contents(kind, tuple(thing), ())
+    if issubclass(kind, ListStore):
+        return Contents(thing.kind, (), tuple(thing.items))
+    if kind in _CALLABLES:
+        return _CALLABLES[kind](thing)
+    return _of_instance(kind, thing) if is_transparent(kind) and kind is not object else None
+
+
+def _of_instance(kind: type, thing: Any) -> Contents | None:
+    attributes = attributes_of(thing)
+    if issubclass(kind, tuple):
+        return None if attributes else Contents(kind, (), tuple(tuple.__iter__(thing)))
+    if issubclass(kind, dict):
+        items = dict(
+            OrderedDict.items(thing) if issubclass(kind, OrderedDict) else dict.items(thing)
+        )
+        keys = *items, *map(Attribute, attributes)
+        return Contents(kind, keys, (*items.values(), *attributes.values()))
+    return Contents(kind, tuple(attributes), tuple(attributes.values()))
+
+
+def _of_cell(cell: CellType) -> Contents:
+    try:
+        return Contents(CellType, (), (cell.cell_contents,))
+    except ValueError:  # its variable has no value
+        return Contents(CellType, (), ())
+
+
+def _of_function(function: FunctionType) -> Contents:
+    values = function.__defaults__, function.__kwdefaults__, *(function.__closure__ or ())
+    return Contents(Closure(function.__code__, function.__globals__), (), values)
+
+
+def _of_built_in_method(method: Any) -> Contents | None:
+    is_bound = isinstance(method.__self__, dict | set | list | deque)
+    return Contents(BuiltinMethodType, (method.__name__,), (method.__self__,)) if is_bound else None
+
+
+_CALLABLES: dict[type, Any] = {
+    CellType: _of_cell,
+    FunctionType: _of_function,
+    BuiltinMethodType: _of_built_in_method,
+    MethodType: lambda it: Contents(MethodType, (), (it.__func__, it.__self__)),
+    partial: lambda it: Contents(partial, (), (it.func, it.args, dict(it.keywords))),
+}
+
+
+def assembled(kind: Any, keys: Sequence[Any], values: list[Any]) -> Any:
+    """A value object with these parts."""
+    if kind is tuple and any(type(each) is Rows for each in values):
+        return Store.classes["list"](values, tuple)
+    if isinstance(kind, Closure):
+        function = FunctionType(kind.code, kind.module, None, values[0], tuple(values[2:]))
+        function.__kwdefaults__ = values[1]
+        return function
+    if kind in _ASSEMBLERS:
+        return _ASSEMBLERS[kind](keys, values)
+    if issubclass(kind, tuple):
+        return tuple.__new__(kind, values)
+    thing = object.__new__(kind)
+    fill(thing, kind, keys, values)
+    return thing
+
+
+_ASSEMBLERS: dict[type, Any] = {
+    frozenset: lambda keys, _: frozenset(keys),
+    MethodType: lambda _, values: MethodType(*values),
+    BuiltinMethodType: lambda keys, values: getattr(values[0], keys[0]),
+    partial: lambda _, values: partial(values[0], *values[1], **values[2]),
+}
+
+
+def blank(kind: Any, *, is_plain: bool = False) -> Any:
+    """A mutable object without parts. A list is a stand-in, unless it ``is_plain``."""
+    if kind in (list, deque):
+        return kind() if is_plain else Store.classes["list"]([], kind)
+    if kind in (dict, set, CellType):
+        return kind()
+    built_in = (
+        it for it in kind.__mro__ if it in (dict, defaultdict, OrderedDict, SimpleNamespace)
+    )
+    base: Any = next(built_in, object)
+    return base.__new__(kind)
+
+
+def fill(thing: Any, kind: Any, keys: Sequence[Any], values: Sequence[Any]) -> None:
+    """Give a mutable object these parts, in place of those that it has."""
+    own = type(thing)
+    if issubclass(own, ListStore):
+        thing.items = list(values)
+    elif own in (list, deque, set):
+        if any(type(each) is Rows for each in values):
+            RUN.refuse(
+                "a list of unknown length that a library has made",
+                "Make the list with `[...]` or `list(...)`.",
+            )
+        thing.clear()
+        (thing.update if own is set else thing.extend)(keys if own is set else values)
+    elif own is CellType:
+        if values:
+            thing.cell_contents = values[0]
+        else:
+            del thing.cell_contents
+    elif issubclass(own, dict):
+        _fill_dict(thing, dict(zip(keys, values, strict=True)))
+    else:
+        if own is not kind:
+            object.__setattr__(thing, "__class__", kind)
+        _set_attributes(thing, dict(zip(keys, values, strict=True)))
+
+
+def _fill_dict(thing: Any, parts: dict[Any, Any]) -> None:
+    base: Any = OrderedDict if isinstance(thing, OrderedDict) else dict
+    items = {key: value for key, value in parts.items() if type(key) is not Attribute}
+    # The keys stay in place if they can, since a loop may be iterating over them.
+    if [*base.keys(thing)] != [*items]:
+        base.clear(thing)
+    for key, value in items.items():
+        base.__setitem__(thing, key, value)
+    if type(thing) is not dict:
+        _set_attributes(thing, {key.name: it for key, it in parts.items() if key not in items})
+
+
+def _set_attributes(thing: Any, attributes: dict[str, Any]) -> None:
+    slots = _slots(type(thing))
+    for name, slot in slots.items():
+        if name in attributes:
+            slot.__set__(thing, attributes[name])
+        else:
+            with suppress(AttributeError):
+                slot.__delete__(thing)
+    if type(thing).__dictoffset__:
+        own = object.__getattribute__(thing, "__dict__")
+        own.clear()
+        own.update({name: value for name, value in attributes.items() if name not in slots})

@@ -1,0 +1,232 @@
+"""The operators of Python for which a stand-in's own methods are not asked, or do not suffice.
+
+`rewriting` puts a call of one of these functions in the place of each such operator.
+"""
+
+from __future__ import annotations
+
+import operator
+import sys
+from collections import defaultdict
+from collections.abc import Callable, Mapping, Set
+from typing import Any
+
+from model_check.proof.interpreter.terms import FALSE, disjunction
+from model_check.proof.symbolic.descriptions import (
+    Description,
+    Opaque,
+    Rows,
+    Subset,
+    are_same,
+    within_description,
+)
+from model_check.proof.symbolic.encodings import Encoded
+from model_check.proof.symbolic.execution import RUN
+from model_check.proof.symbolic.heap import copy_described, is_constant
+from model_check.proof.symbolic.iteration import as_generated, as_symbolic, require_restorable
+from model_check.proof.symbolic.lists import SymbolicList
+from model_check.proof.symbolic.objects import contents, is_transparent, is_value_kind
+from model_check.proof.symbolic.scalars import Choice, Number, decided
+from model_check.proof.symbolic.stand_ins import CONTAINERS, StandIn, Unknown, may_raise
+from model_check.proof.symbolic.subsets import real, undecided
+
+MISSING = object()
+_CACHED_INTEGERS = range(-5, 257)
+"""Equal integers in this range are the same object. Of others, Python promises nothing."""
+
+
+def is_stand_in(value: object) -> bool:
+    """Whether a value is a stand-in. Unlike `isinstance`, this never asks for its class."""
+    return issubclass(type(value), StandIn)
+
+
+def wrapped(value: Any) -> Any:
+    """A value that a library has returned, with a stand-in in place of a new list."""
+    return SymbolicList(value) if type(value) is list and id(value) not in RUN.shared else value
+
+
+def identical(first: Any, second: Any) -> bool:
+    """The operator ``is``."""
+    if type(first) is Choice or type(second) is Choice:
+        return _is_choice(*((first, second) if type(first) is Choice else (second, first)))
+    kinds = type(first), type(second)
+    if Unknown in kinds or Encoded in kinds:
+        may_be = (
+            Unknown in (first.__class__, second.__class__) or first.__class__ is second.__class__
+        )
+        return first is second or (may_be and RUN.guess())
+    if all(kind in (int, Number) for kind in kinds):
+        is_cached = any(type(it) is int and it in _CACHED_INTEGERS for it in (first, second))
+        return bool(first == second) and (is_cached or RUN.guess())
+    if first is second or first.__class__ is not second.__class__:
+        return first is second
+    return _may_be_one(first, second)
+
+
+def _is_choice(own: Choice, other: Any) -> bool:
+    if type(other) in (Choice, Number, Unknown, Encoded, str, int):
+        value = own.decided()
+        if type(value) is not Choice:
+            return identical(value, other)
+        return other.__class__ is str and value == other and RUN.guess()
+    return RUN.decide(own.satisfies(lambda option: option is other))
+
+
+def _may_be_one(first: Any, second: Any) -> bool:
+    """Whether two objects of one class stand for the same object. The symbolic run does not keep
+    the identity of value objects, nor of the elements of a list of unknown length."""
+    found = contents(first)
+    is_frozen = id(first) in RUN.frozen or id(second) in RUN.frozen
+    if found is None or callable(first) or not (is_frozen or is_value_kind(found.kind)):
+        return False
+    one, other = copy_described(first), copy_described(second)
+    is_same = are_same(one, other)
+    is_decidable = is_same is not FALSE or not _may_differ_in_form(one, other)
+    return (not is_decidable or RUN.decide(is_same)) and RUN.guess()
+
+
+def _may_differ_in_form(*values: Description) -> bool:
+    parts = (part for value in values for part in within_description(value))
+    return any(isinstance(part, Rows | Subset | Opaque) for part in parts)
+
+
+def is_known_key(value: object) -> bool:
+    """Whether a value can be hashed without deciding anything."""
+    if type(value) is tuple:
+        return all(map(is_known_key, value))
+    return not is_stand_in(value)
+
+
+def key_among(keys: Any, value: object) -> Any:
+    """The key that equals a value, which may have unknowns; `MISSING` if there is none."""
+    return next((key for key in keys if key == value), MISSING)
+
+
+def is_in(value: Any, container: Any) -> bool:
+    """The operator ``in``."""
+    container = as_generated(container)
+    kind = type(container)
+    if kind is range and type(value) is Number:
+        return value in as_symbolic(container)
+    if kind in (str, bytes) and is_stand_in(value):
+        return RUN.guess()
+    is_hashed = not is_stand_in(container) and isinstance(container, Set | Mapping)
+    if (kind is tuple or is_hashed) and type(value) in (Choice, Number):
+        if all(map(is_constant, container)):
+            return _is_among_constants(value, container)
+    if is_hashed and not is_known_key(value) and kind in (*CONTAINERS, frozenset):
+        return key_among(container, value) is not MISSING
+    if not hasattr(kind, "__contains__"):
+        return bool(RUN.models.has_element(container, value))
+    return value in container
+
+
+def _is_among_constants(value: Choice | Number, constants: Any) -> bool:
+    if type(value) is Number or any(type(each) is tuple for each in constants):
+        return any(value == each for each in constants)
+    formulas = [value.equals(each) for each in constants]
+    return RUN.decide(disjunction(each for each in formulas if each is not None))
+
+
+def item(container: Any, key: Any) -> Any:
+    """A subscript that is read."""
+    kind = type(container)
+    if kind is SymbolicList:
+        return container[key]
+    parts = (key.start, key.stop, key.step) if type(key) is slice else (key,)
+    if all(map(is_known_key, parts)):
+        if kind is defaultdict and key not in container:
+            RUN.require_writable(container)
+        return wrapped(container[key]) if type(key) is slice else container[key]
+    if kind in (list, tuple):
+        return SymbolicList(list(container), kind)[key]
+    if kind is range:
+        return as_symbolic(container)[key]
+    if kind in (str, bytes):
+        return Unknown(kind)[key]
+    if kind is dict:
+        if (found := key_among(container, key)) is MISSING:
+            raise KeyError(key)
+        return container[found]
+    return (RUN.require_writable(container) if kind is defaultdict else container)[key]
+
+
+def writable(thing: Any) -> Any:
+    """An object whose attribute or item is about to be assigned or deleted."""
+    if type(thing) in (Choice, Number):
+        thing = decided(thing)
+    is_hidden = not (is_stand_in(thing) or type(thing) in CONTAINERS or is_transparent(type(thing)))
+    if is_hidden and id(thing) not in RUN.shared and not isinstance(thing, BaseException):
+        RUN.refuse(f"a change of a {type(thing).__qualname__}", "Change only objects of your own.")
+    return RUN.require_writable(thing)
+
+
+def in_place(name: str, target: Any, value: Any) -> Any:
+    """An augmented assignment, such as ``+=`` for ``iadd``."""
+    if not is_stand_in(target) and isinstance(target, (*CONTAINERS, bytearray)):
+        RUN.require_writable(target)
+        value = real(value)
+        if type(value) is Unknown:
+            value.refuse()
+    if name == "imod" and type(target) is str:
+        return RUN.models.remainder(target, value)
+    result: Callable[[Any, Any], Any] = getattr(operator, name)
+    return result(target, value)
+
+
+def spliced(iterable: Any) -> list[Any]:
+    """The `ListStore.items` for ``*iterable`` in a list or a tuple."""
+    if type(iterable) in (list, tuple):
+        return list(iterable)
+    if type(iterable) is not SymbolicList:
+        iterable = RUN.models.to_list(iterable)
+    items: list[Any] = iterable.items
+    return items
+
+
+def new_set(*parts: Any) -> Any:
+    """A set with the members of these iterables."""
+    result: Any = set()
+    for part in parts:
+        subset = undecided(part)
+        result = result | (subset.converted(set) if subset is not None else RUN.models.to_set(part))
+    return result
+
+
+def unpacked(value: Any, count: int) -> Any:
+    """A value that is assigned to ``count`` targets."""
+    if type(value) is tuple:
+        return value
+    if type(value) is Unknown:
+        may_raise()
+        return [Unknown() for _ in range(count)]
+    if type(value) is SymbolicList and not value.is_known:
+        if not RUN.decide(value.length.equals(count)):
+            raise ValueError(f"the number of values to unpack is not {count}")
+        return [value[place] for place in range(count)]
+    require_restorable(value)
+    return as_generated(value)
+
+
+def attributes(thing: Any) -> Any:
+    """`vars`, and the attribute ``__dict__``. The dict is protected as its owner is."""
+    if is_stand_in(thing):
+        thing.refuse()
+    found = vars(thing)
+    if id(thing) in RUN.shared:
+        RUN.shared[id(found)] = found
+    elif id(thing) in RUN.frozen or (is_value_kind(type(thing)) and not is_being_made(thing)):
+        RUN.frozen[id(found)] = found
+    elif id(thing) in RUN.read_only:
+        RUN.read_only.add(id(found))
+    return found
+
+
+def is_being_made(thing: object) -> bool:
+    """Whether the innermost function of the user's is a constructor of this object."""
+    frame: Any = sys._getframe(1)
+    while frame and frame.f_code.co_filename not in RUN.files:
+        frame = frame.f_back
+    if frame is None or frame.f_code.co_name not in ("__init__", "__post_init__", "__new__"):
+        return False
+    return any(each is thing for each in frame.f_locals.values())

@@ -1,0 +1,93 @@
+"""The few operations of `python_models` that plain Python cannot express."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from model_check.proof.interpreter.terms import maximum, minimum
+from model_check.proof.symbolic.descriptions import ATOMS
+from model_check.proof.symbolic.encodings import convert_text
+from model_check.proof.symbolic.execution import RUN, Abandoned, ArbitraryError, Interruption
+from model_check.proof.symbolic.iteration import SymbolicRange
+from model_check.proof.symbolic.lists import SymbolicList
+from model_check.proof.symbolic.operations import is_stand_in
+from model_check.proof.symbolic.scalars import (
+    Number,
+    any_integer,
+    greater,
+    index_term,
+    lesser,
+    number,
+)
+from model_check.proof.symbolic.stand_ins import Store
+from model_check.proof.symbolic.subsets import undecided
+
+__all__ = ["any_integer", "convert_text"]
+
+
+def are_integers(*values: object) -> bool:
+    """Whether all values are integers, and not truth values."""
+    return all(type(each) in (int, Number) for each in values)
+
+
+def is_known(*values: object) -> bool:
+    """Whether none of the values is a stand-in."""
+    return not any(map(is_stand_in, values))
+
+
+def is_scalar(value: object) -> bool:
+    """Whether JSON has a value as it is, and it has no parts."""
+    if is_stand_in(value):
+        return not issubclass(type(value), Store)
+    return type(value) in ATOMS or isinstance(value, int | str)
+
+
+def is_indexed(value: object) -> bool:
+    """Whether an iterable's elements can be had by their positions."""
+    return type(value) in (SymbolicList, SymbolicRange, range, list, tuple, RUN.models.Count)
+
+
+def extreme(one: object, other: object, *, is_greatest: bool) -> Any:
+    """The greater or the lesser of two integers, on one path."""
+    return number((greater if is_greatest else lesser)(index_term(one), index_term(other)))
+
+
+def require(holds: object) -> None:
+    """Go on only if a condition holds."""
+    if not holds:
+        RUN.interrupt(Abandoned())
+
+
+def refuse_changed_list() -> None:
+    """Refuse a loop over `zip` that changes the length of one of its lists, and goes on."""
+    RUN.refuse("a change of a list within a loop over it", "Loop over a copy.")
+
+
+def sorted_subset(values: object) -> Any:
+    """The sorted list of a subset of the servers; None for any other value."""
+    subset = undecided(values)
+    return None if subset is None else subset.converted(list, is_sorted=True)
+
+
+def in_order(elements: SymbolicList, keys: SymbolicList | None, *, reverse: bool) -> SymbolicList:
+    """The elements in the order of their keys. Integers without keys take no further path."""
+    values = list(elements)
+    if keys is not None or not are_integers(*values):
+        ranks = values if keys is None else list(keys)
+        places = sorted(range(len(values)), key=ranks.__getitem__, reverse=reverse)
+        return SymbolicList([values[place] for place in places])
+    terms = [index_term(each) for each in values]
+    for end in range(len(terms) - 1, 0, -1):  # a sorting network
+        for left in range(end):
+            pair = terms[left : left + 2]
+            terms[left : left + 2] = minimum(*pair), maximum(*pair)
+    return SymbolicList([number(each) for each in (terms[::-1] if reverse else terms)])
+
+
+def is_caught(error: BaseException, kinds: Any) -> bool:
+    """Whether a handler for some classes of exceptions takes this one."""
+    if isinstance(error, Interruption):
+        return False
+    if isinstance(error, ArbitraryError):
+        return RUN.guess()
+    return isinstance(error, kinds)

@@ -1,0 +1,423 @@
+"""The stand-ins for integers, and for values that are one of a few constants or any string.
+
+A comparison decides its answer at once (`Execution.decide`), so the user's code only ever sees real
+truth values.
+"""
+
+from __future__ import annotations
+
+import math
+import numbers
+import operator
+from collections.abc import Callable
+from typing import Any, NoReturn
+
+from model_check.proof.interpreter.terms import (
+    FALSE,
+    TRUE,
+    ZERO,
+    Sym,
+    conjunction,
+    disjunction,
+    ite,
+    linear,
+    term_of,
+)
+from model_check.proof.symbolic.descriptions import (
+    Constant,
+    Integer,
+    OneOf,
+    code_of,
+    coded,
+    is_option,
+    kind_of,
+)
+from model_check.proof.symbolic.execution import RUN
+from model_check.proof.symbolic.stand_ins import (
+    ARITHMETIC,
+    BITWISE,
+    ORDERINGS,
+    StandIn,
+    Unknown,
+    define,
+)
+
+MOST_VALUES = 12
+"""An integer that Python needs as a real one gets a path for each value, if it has so few."""
+LEAST_THRESHOLD = 4
+
+
+def number(term: Sym) -> Any:
+    """The integer with this term: a real one, or a `Number`."""
+    return term.data if term.op == "number" else Number(term)
+
+
+def term_from(value: object) -> Sym | None:
+    """The term of an integer or a truth value, real or not; None for any other value."""
+    if type(value) is Number:
+        return value.term
+    if type(value) is Choice:
+        own = value.one_of
+        if own.may_be_text or not all(isinstance(it.value, int) for _, it in own.options):
+            return None
+        return own.mapped(lambda option: term_of(int(option.value)), ZERO)
+    return term_of(int.__index__(value) + 0) if issubclass(type(value), int) else None  # type: ignore[arg-type]
+
+
+def index_term(value: object) -> Sym:
+    """The term of a value that is used as an index.
+
+    Raises:
+        TypeError: if it is no integer.
+    """
+    term = term_from(value)
+    return term_of(operator.index(value)) if term is None else term  # type: ignore[arg-type]
+
+
+def any_integer(low: object = None, high: object = None) -> Any:
+    """An integer between two bounds, inclusive, that the inputs do not determine."""
+    RUN.path.is_exact = False
+    if RUN.chance:
+        least = low if isinstance(low, int) else 0
+        return RUN.chance.randint(least, high if isinstance(high, int) else least + 1_000)
+    term = RUN.fresh()
+    least_term, most_term = term_from(low), term_from(high)
+    RUN.assume(TRUE if least_term is None else least_term <= term)
+    RUN.assume(TRUE if most_term is None else term <= most_term)
+    return Number(term)
+
+
+def note_threshold(difference: Sym) -> None:
+    """Remember a constant that the code compares unknowns with, as a hint for a real run."""
+    constant = linear(difference)[0]
+    if abs(constant) >= LEAST_THRESHOLD and difference.op != "number":
+        _note(abs(constant), difference)
+
+
+def _note(value: int, term: Sym) -> None:
+    if (value, term) not in RUN.thresholds and (place := RUN.place()):
+        RUN.thresholds[value, term] = place
+
+
+def lesser(one: Sym, other: Sym) -> Sym:
+    """The lesser of two terms; without a case distinction, if the path settles which it is."""
+    note_threshold(one - other)
+    if RUN.is_certain(one <= other):
+        return one
+    return other if RUN.is_certain(other <= one) else ite(one <= other, one, other)
+
+
+def greater(one: Sym, other: Sym) -> Sym:
+    """The greater of two terms; see `lesser`."""
+    note_threshold(one - other)
+    if RUN.is_certain(other <= one):
+        return one
+    return other if RUN.is_certain(one <= other) else ite(other <= one, one, other)
+
+
+class Number(StandIn):
+    """An integer that depends on unknowns."""
+
+    __slots__ = ("term",)
+
+    def __init__(self, term: Sym) -> None:
+        self.term = term
+
+    def description(self) -> Integer:
+        """An `Integer` with its term."""
+        return Integer(self.term)
+
+    @property  # type: ignore[misc]
+    def __class__(self) -> type:
+        return int
+
+    def refuse(self, *_: object) -> NoReturn:
+        """Refuse an operation that needs a real integer."""
+        RUN.refuse(
+            "a term, an index or a length where Python needs one particular integer",
+            "It cannot be a key of a dict or a member of a set, unless it names a server. Keep the "
+            "log in a list, and hand such numbers to no library but `json`, `pickle`, `copy` and "
+            "`logging`.",
+        )
+
+    def _values(self) -> list[int] | None:
+        """All values that it may have; None if there are many."""
+        found: list[int] = []
+        if RUN.is_possible((self.term > 10**6) | (self.term < -(10**6))):
+            return None
+        while len(found) <= MOST_VALUES:
+            is_new = conjunction(~self.term.equals(each) for each in found)
+            if not RUN.is_possible(is_new):
+                return sorted(found)
+            if (value := RUN.sample_of(self.term, is_new)) is None:
+                break
+            found.append(value)
+        return None
+
+    def decided(self) -> int | None:
+        """Its value, with a path for each; None if there are many."""
+        values = RUN.recorded(self._values)
+        if values is None:
+            return None
+        return values[RUN.choose([self.term.equals(each) for each in values])]
+
+    def __index__(self) -> int:
+        value = self.decided()
+        return self.refuse() if value is None else value
+
+    def __hash__(self) -> int:
+        return hash(self.__index__())
+
+    def __bool__(self) -> bool:
+        return not RUN.decide(self.term.equals(0))
+
+    def __neg__(self) -> Any:
+        return number(-self.term)
+
+    def __invert__(self) -> Any:
+        return number(-self.term - 1)
+
+    def __abs__(self) -> Any:
+        return number(greater(self.term, -self.term))
+
+    def __getattr__(self, name: str) -> Any:
+        if name.startswith("__") or not hasattr(0, name):
+            raise AttributeError(f"'int' object has no attribute {name!r}")
+        return getattr(Unknown(int), name)
+
+
+def _bits(mask: int) -> int | None:
+    """The modulus that a mask such as 0xFF stands for."""
+    return mask + 1 if mask >= 0 and not mask & (mask + 1) else None
+
+
+def _with_constant(name: str, term: Sym, constant: int) -> Sym | None:
+    """The term of ``term OPERATOR constant``, if that is linear."""
+    if name in ("lshift", "rshift") and constant >= 0:
+        name, constant = ("mul" if name == "lshift" else "floordiv"), 1 << constant
+    elif name == "and" and (modulus := _bits(constant)):
+        name, constant = "mod", modulus
+    if name == "mul":
+        return term * constant
+    if name not in ("floordiv", "mod") or constant <= 0:
+        return None
+    if constant >= LEAST_THRESHOLD:
+        _note(constant, term)
+    return term // constant if name == "floordiv" else term - (term // constant) * constant
+
+
+def _computed(name: str, left: Any, right: Any) -> Any:
+    """The result of an arithmetic operator, one of whose operands is a `Number`."""
+    one, other = term_from(left), term_from(right)
+    if one is not None and other is not None:
+        if name in ("add", "sub"):
+            return number(one + other if name == "add" else one - other)
+        if name in ("mul", "and") and one.op == "number":
+            one, other = other, one
+        term = _with_constant(name, one, other.data) if other.op == "number" else None
+        if term is not None:
+            return number(term)
+    elif not all(isinstance(each, numbers.Number | str) for each in (left, right)):
+        return NotImplemented
+    if Unknown in (type(left), type(right)):
+        return Unknown(float if float in (left.__class__, right.__class__) else None)
+    return _computed_by_cases(name, left, right)
+
+
+def _computed_by_cases(name: str, left: Any, right: Any) -> Any:
+    operands = [each.decided() if type(each) is Number else each for each in (left, right)]
+    if not any(each is None for each in operands):
+        return getattr(operator, f"__{name}__")(*operands)
+    if name in ("truediv", "floordiv", "mod") and not isinstance(left, str) and not right:
+        raise ZeroDivisionError("division by zero")
+    kinds = {left.__class__, right.__class__}
+    if name in ("truediv", "pow") or kinds - {int, bool}:
+        return Unknown(str if str in kinds else float if name != "pow" else None)
+    return any_integer()
+
+
+def _compared(name: str, left: Number, right: object) -> Any:
+    other = term_from(right)
+    if other is None and type(right) is float:
+        if not math.isfinite(right) or (name in ("eq", "ne") and not right.is_integer()):
+            return getattr(operator, name)(0, right)
+        other = term_of(math.ceil(right) if name in ("lt", "ge") else math.floor(right))
+    if other is None:
+        if not isinstance(right, StandIn) and isinstance(right, numbers.Number):
+            left.refuse()
+        return NotImplemented
+    note_threshold(left.term - other)
+    if name in ("eq", "ne"):
+        return RUN.decide(left.term.equals(other)) == (name == "eq")
+    return RUN.decide(getattr(operator, name)(left.term, other))
+
+
+_OPERATORS = (*ARITHMETIC, *BITWISE)
+_REFLECTED = tuple(f"r{name}" for name in _OPERATORS)
+define(Number, _OPERATORS, lambda name: lambda self, other: _computed(name, self, other))
+define(Number, _REFLECTED, lambda name: lambda self, other: _computed(name[1:], other, self))
+define(Number, (*ORDERINGS, "eq", "ne"), lambda name: lambda *both: _compared(name, *both))
+define(Number, ("pos", "round", "floor", "ceil", "trunc"), lambda _: lambda self: self)
+
+
+def choice(one_of: OneOf) -> Any:
+    """The value with this description: a constant if its code is known, or a `Choice`."""
+    if one_of.code.op == "number":
+        for code, option in one_of.options:
+            if code == one_of.code.data:
+                return option.value
+    if len(one_of.options) == 1 and not one_of.may_be_text:
+        return one_of.options[0][1].value
+    return Choice(one_of)
+
+
+class Choice(StandIn):
+    """One of a few constants, such as a vote or a flag; or any string, such as a command."""
+
+    __slots__ = ("one_of",)
+
+    def __init__(self, one_of: OneOf) -> None:
+        self.one_of = one_of
+
+    def description(self) -> OneOf:
+        """Its `OneOf`."""
+        return self.one_of
+
+    @property  # type: ignore[misc]
+    def __class__(self) -> type:
+        kind = kind_of(self.one_of)
+        return kind or self.decided().__class__
+
+    def satisfies(self, test: Callable[[Any], object], of_text: Sym = FALSE) -> Sym:
+        """Whether it is one of the options that pass a test, or a string with ``of_text``."""
+        own = self.one_of
+        passing = [code for code, option in own.options if test(option.value)]
+        if len(passing) == len(own.options) and not own.may_be_text:
+            return TRUE
+        is_text = of_text & (own.code >= 0) if own.may_be_text else FALSE
+        return is_text | disjunction(own.code.equals(code) for code in passing)
+
+    def decided(self) -> Any:
+        """Its value, with a path for each; itself, as a mere string, if it may be any string."""
+        own = self.one_of
+        options = [each for each in own.options if each[0] < 0 or not own.may_be_text]
+        cases = [own.code.equals(code) for code, _ in options]
+        chosen = RUN.choose([*cases, own.code >= 0] if own.may_be_text else cases)
+        return (
+            options[chosen][1].value if chosen < len(options) else Choice(OneOf(own.code, (), True))
+        )
+
+    def _operand(self) -> Any:
+        """What stands for it in an operation other than equality."""
+        if (term := term_from(self)) is not None and kind_of(self.one_of) is int:
+            return number(term)
+        value = self.decided()
+        return Unknown(str) if type(value) is Choice else value
+
+    def equals(self, other: object) -> Sym | None:
+        """Whether it equals another value; None if that is for the other value to say."""
+        own = self.one_of
+        if type(other) is Choice and own.may_be_text and other.one_of.may_be_text:
+            return own.code.equals(other.one_of.code)
+        if type(other) is Choice:
+            closed, rest = (other, self) if own.may_be_text else (self, other)
+            cases = closed.one_of.options
+            return disjunction(
+                closed.one_of.code.equals(code) & rest._equals_constant(option.value)
+                for code, option in cases
+            )
+        if type(other) is Number:
+            return disjunction(
+                own.code.equals(code) & other.term.equals(int(option.value))
+                for code, option in own.options
+                if isinstance(option.value, int)
+            )
+        is_constant = not isinstance(other, StandIn) and is_option(other)
+        return self._equals_constant(other) if is_constant else None
+
+    def _equals_constant(self, value: object) -> Sym:
+        is_it = FALSE
+        if self.one_of.may_be_text and isinstance(value, str):
+            text = str.__str__(value)
+            is_it = self.one_of.code.equals(code_of(Constant(text)))
+            RUN.texts[text] = None
+        return self.satisfies(lambda option: option == value, is_it)
+
+    def __eq__(self, other: object) -> bool:
+        if (holds := self.equals(other)) is not None:
+            return RUN.decide(holds)
+        if isinstance(other, str):  # a string that was encoded or built
+            return RUN.guess()
+        return NotImplemented
+
+    def __ne__(self, other: object) -> bool:
+        is_equal = self.__eq__(other)
+        return is_equal if is_equal is NotImplemented else not is_equal
+
+    def __bool__(self) -> bool:
+        is_filled = ~self.one_of.code.equals(code_of(Constant("")))
+        return RUN.decide(self.satisfies(bool, is_filled))
+
+    def __hash__(self) -> int:
+        value = self.decided()
+        return Unknown().refuse() if type(value) is Choice else hash(value)
+
+    def __getattr__(self, name: str) -> Any:
+        if name.startswith("__") and name not in ("__name__", "__qualname__"):
+            raise AttributeError(name)
+        value = self.decided()
+        if type(value) is not Choice:
+            return getattr(value, name)
+        getattr("", name)
+        return RUN.models.method_of_text(value, name)
+
+    def __iter__(self) -> Any:
+        return iter(self._operand())
+
+    def __len__(self) -> int:
+        return len(self._operand())
+
+    def __call__(self, *arguments: object, **keywords: object) -> Any:
+        """Call the class that it is."""
+        return RUN.models.called(self._operand(), *arguments, **keywords)
+
+
+def _forwarded(name: str) -> Callable[..., Any]:
+    function = getattr(operator, f"__{name}__")
+    return lambda self, *others: function(self._operand(), *others)
+
+
+def _reflected(name: str) -> Callable[..., Any]:
+    function = getattr(operator, f"__{name[1:]}__")
+    return lambda self, other: function(other, self._operand())
+
+
+define(Choice, (*_OPERATORS, *ORDERINGS, "neg", "abs", "index", "getitem", "contains"), _forwarded)
+define(Choice, _REFLECTED, _reflected)
+
+
+def any_text() -> Choice:
+    """A string of any content, which can be compared with others exactly."""
+    code = RUN.fresh()
+    RUN.assume(code >= 0)
+    return Choice(OneOf(code, (), may_be_text=True))
+
+
+def decided(value: Any) -> Any:
+    """A value that Python needs as a real one, such as a key, with a path for each possibility."""
+    if type(value) is Number:
+        return value.__index__()
+    if type(value) is Choice:
+        found = value.decided()
+        return Unknown().refuse() if type(found) is Choice else found
+    if type(value) is tuple:
+        return tuple(map(decided, value))
+    return value.refuse() if isinstance(value, StandIn) else value
+
+
+def code_from(value: object) -> Sym | None:
+    """The term that `code_of` gives a constant or a `Choice`; None for any other value."""
+    if type(value) is Choice:
+        return coded(value.one_of).code
+    is_constant = not isinstance(value, StandIn) and is_option(value)
+    return term_of(code_of(Constant(value))) if is_constant else None

@@ -1,0 +1,183 @@
+"""Asks z3 about the formulas of a symbolic run, and finds examples that really satisfy them.
+
+One solver serves all questions, and keeps the *assumptions* that consecutive questions share. Only
+``unsat`` counts as an answer: whatever the solver cannot exclude is possible.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from contextlib import suppress
+
+from model_check.proof.interpreter.binders import limits, subterms
+from model_check.proof.interpreter.smtlib import ScriptWriter
+from model_check.proof.interpreter.terms import FALSE, TRUE, Sym, SymFunction, term_of
+from model_check.proof.solvers import Attempt, IncrementalZ3
+from model_check.proof.symbolic.instances import instance, laws_for, parts_of
+
+LONGEST_RANGE = 6_000
+"""An example is given up if a quantifier has more values than this in it."""
+_MOST_REFINEMENTS = 12
+
+
+class TooLarge(Exception):
+    """An example has a list or a loop that is too long to evaluate."""
+
+
+class Example:
+    """Values for the unknowns. Those that the solver was not asked about are 0 or false."""
+
+    def __init__(self, asked: Iterable[tuple[Sym, int]]) -> None:
+        """``asked`` has applications of unknowns with their values, inner ones first."""
+        self._table: dict[tuple[SymFunction, tuple[int, ...]], int] = {}
+        self._values: dict[Sym, int] = {}
+        for term, value in asked:
+            if term.op == "apply":
+                self._table[term.data, tuple(map(self.value, term.args))] = value
+            self._values[term] = value
+        self._values.clear()  # a quantifier's truth is computed from here on, not believed
+
+    def value(self, term: Sym) -> int:
+        """The value of a closed term.
+
+        Raises:
+            TooLarge: if a quantifier in it has too many values.
+        """
+        if (known := self._values.get(term)) is None:
+            known = self._values[term] = self._computed(term)
+        return known
+
+    def _computed(self, term: Sym) -> int:
+        match term.op:
+            case "number" | "truth":
+                return int(term.data)
+            case "and":
+                return all(map(self.value, term.args))
+            case "ite":
+                return self.value(term.args[1 if self.value(term.args[0]) else 2])
+            case "exists":
+                return any(self.value(instance(term, each)) for each in self.range_of(term))
+            case _:
+                return self._of_operands(term, [self.value(each) for each in term.args])
+
+    def _of_operands(self, term: Sym, operands: list[int]) -> int:
+        match term.op:
+            case "apply":
+                return self._table.get((term.data, tuple(operands)), 0)
+            case "sum":
+                products = zip(operands, term.data[1:], strict=True)
+                return int(term.data[0] + sum(value * factor for value, factor in products))
+            case "div":
+                return int(operands[0] // term.data)
+            case "le":
+                return operands[0] <= 0
+            case _:  # "eq" compares with 0, and so does "not"
+                return operands[0] == 0
+
+    def range_of(self, quantifier: Sym) -> list[Sym]:
+        """The numbers within the bounds that a quantifier's body sets on its variable."""
+        found = limits(*quantifier.args)
+        low = max(map(self.value, found.lows), default=0)
+        high = min(map(self.value, found.highs), default=low + LONGEST_RANGE)
+        if high - low >= LONGEST_RANGE:
+            raise TooLarge
+        return [term_of(each) for each in range(low, high + 1)]
+
+
+class Solver:
+    """A solver that remembers its answers."""
+
+    def __init__(self) -> None:
+        self._z3 = IncrementalZ3(Attempt(seed=0, milliseconds=5_000))
+        self._z3.push()
+        self._writer = ScriptWriter()
+        self._terms: dict[Sym, object] = {}
+        self._assumed = TRUE
+        self._is_open = False
+        """Whether the solver still holds the last question, so that it can be asked for values."""
+        self._asked: list[Sym] = []
+        self._answers: dict[tuple[Sym, frozenset[Sym], int], bool] = {}
+        self.queries = 0
+
+    def is_possible(self, assumed: Sym, formulas: Sequence[Sym], rounds: int = 1) -> bool:
+        """Whether the formulas may hold together. More ``rounds`` of instances exclude more."""
+        key = assumed, frozenset(formulas), rounds
+        if key not in self._answers:
+            self._answers[key] = self.check(assumed, formulas, rounds) != "unsat"
+        return self._answers[key]
+
+    def check(self, assumed: Sym, formulas: Sequence[Sym], rounds: int) -> str:
+        """``sat``, ``unsat`` or ``unknown``. After ``sat``, `values` may be called."""
+        if assumed is FALSE or FALSE in formulas:
+            return "unsat"
+        self._z3.pop(int(self._is_open))
+        if assumed is not self._assumed:
+            self._assumed = assumed
+            self._z3.pop()
+            self._z3.push()
+            self._z3.add(self._translated([assumed]))
+        self._z3.push()
+        self._is_open = True
+        self._asked = [assumed]
+        return self._check_with([*formulas, *laws_for([assumed, *formulas], rounds)])
+
+    def _check_with(self, formulas: Sequence[Sym]) -> str:
+        self.queries += 1
+        self._asked += formulas
+        self._z3.add(self._translated([TRUE, *formulas]))
+        return self._z3.check()
+
+    def _translated(self, terms: Sequence[Sym]) -> list[object]:
+        if new := [each for each in dict.fromkeys(terms) if each not in self._terms]:
+            names = [self._writer.name(each) for each in new]
+            self._terms.update(zip(new, self._z3.terms(self._writer.taken(), names), strict=True))
+        return [self._terms[each] for each in terms]
+
+    def values(self, terms: Sequence[Sym]) -> list[int]:
+        """The values of some closed terms in the solver's last model."""
+        return self._z3.values(self._translated(terms))
+
+    def example(self, assumed: Sym, formulas: Sequence[Sym]) -> Example | None:
+        """Values that satisfy the formulas, with all their quantifiers; None if none are found.
+
+        A model satisfies only the instances that the solver was given. So each quantifier is
+        evaluated in it, and the instances that it breaks are added, until it breaks none.
+        """
+        answer = self.check(assumed, formulas, rounds=1)
+        for _ in range(_MOST_REFINEMENTS):
+            if answer != "sat":
+                break
+            with suppress(TooLarge):
+                example = self._last_example()
+                if all(map(example.value, (assumed, *formulas))):
+                    return example
+                answer = self._check_with(self._further_laws(example))
+                continue
+            break
+        return None
+
+    def _last_example(self) -> Example:
+        closed = subterms(self._asked, lambda each: not each.free)
+        wanted = sorted((it for it in closed if it.op in ("apply", "exists")), key=_depth)
+        return Example(zip(wanted, self.values(wanted), strict=True))
+
+    def _further_laws(self, example: Example) -> list[Sym]:
+        """All instances of the quantifiers that are true in ``example``, but false in the model."""
+        denied = sorted({it for each in self._asked for it in parts_of(each).denied}, key=_depth)
+        laws = [
+            instance(quantifier, value).implies(quantifier)
+            for quantifier, is_believed in zip(denied, self.values(denied), strict=True)
+            if not is_believed and example.value(quantifier)
+            for value in example.range_of(quantifier)
+        ]
+        return [*laws, *laws_for(laws, rounds=0)]
+
+
+_DEPTHS: dict[Sym, tuple[int, int]] = {}
+
+
+def _depth(term: Sym) -> tuple[int, int]:
+    """A key that sorts a term after its subterms, in the same way in every process."""
+    if term not in _DEPTHS:
+        _DEPTHS[term] = 1 + max((_depth(each)[0] for each in term.args), default=0), term.order
+    return _DEPTHS[term]

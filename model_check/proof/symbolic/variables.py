@@ -1,0 +1,115 @@
+"""Finds which variables some statements assign, and which they may read before assigning them.
+
+`rewriting` needs that for a loop. A variable that each iteration assigns before it reads it, and
+that is not read after the loop, is no part of the loop's state.
+"""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Iterable, Iterator
+
+_COMPREHENSIONS = (ast.ListComp, ast.SetComp, ast.DictComp, ast.GeneratorExp)
+FUNCTIONS = (ast.FunctionDef, ast.AsyncFunctionDef, ast.Lambda)
+_SCOPES = (*FUNCTIONS, ast.ClassDef)
+_JUMPS = (ast.Return, ast.Raise, ast.Break, ast.Continue)
+
+
+def in_scope(nodes: Iterable[ast.AST]) -> Iterator[ast.AST]:
+    """The nodes, and all within them, but not within the functions and classes among them."""
+    waiting = list(nodes)
+    while waiting:
+        yield (node := waiting.pop())
+        if not isinstance(node, _SCOPES):
+            waiting += ast.iter_child_nodes(node)
+
+
+def assigned(nodes: Iterable[ast.AST]) -> set[str]:
+    """The variables of the enclosing function that some nodes assign or delete."""
+    names: set[str] = set()
+    of_comprehensions: set[ast.AST] = set()
+    for node in in_scope(nodes):
+        match node:
+            case ast.comprehension():
+                of_comprehensions.update(ast.walk(node.target))
+            case ast.Name(ctx=ast.Store() | ast.Del()) if node not in of_comprehensions:
+                names.add(node.id)
+            case ast.alias():
+                names.add((node.asname or node.name).partition(".")[0])
+            case ast.MatchMapping(rest=str(name)):
+                names.add(name)
+            case ast.FunctionDef() | ast.AsyncFunctionDef() | ast.ClassDef():
+                names.add(node.name)
+            case ast.ExceptHandler(name=str(name)) | ast.MatchAs(name=str(name)):
+                names.add(name)
+            case ast.MatchStar(name=str(name)):
+                names.add(name)
+    return names
+
+
+def read(node: ast.AST) -> set[str]:
+    """The variables that a node may read."""
+    if isinstance(node, ast.Name):
+        return set() if isinstance(node.ctx, ast.Store) else {node.id}
+    names: set[str] = set().union(*map(read, ast.iter_child_nodes(node)))
+    if isinstance(node, ast.AugAssign) and isinstance(node.target, ast.Name):
+        return names | {node.target.id}
+    if isinstance(node, _COMPREHENSIONS):
+        own = {
+            it.id
+            for each in node.generators
+            for it in ast.walk(each.target)
+            if isinstance(it, ast.Name)
+        }
+        return names - own | read(node.generators[0].iter)
+    if isinstance(node, ast.Nonlocal):
+        return set(node.names)
+    return names
+
+
+def captured(block: list[ast.stmt]) -> set[str]:
+    """The variables that the functions within a block may read, at any time."""
+    inner = (node for node in in_scope(block) if isinstance(node, _SCOPES))
+    return set().union(*map(read, inner))
+
+
+def read_first(block: list[ast.stmt], known: set[str]) -> set[str]:
+    """The variables that a block may read before it assigns them, other than the ``known`` ones.
+    Those that it assigns on every way to its end are added to ``known``."""
+    names: set[str] = set()
+    for statement in block:
+        if isinstance(statement, ast.If):
+            names |= read(statement.test) - known
+            ends = []
+            for branch in (statement.body, statement.orelse):
+                names |= read_first(branch, own := set(known))
+                ends += [] if branch and isinstance(branch[-1], _JUMPS) else [own]
+            known |= set.intersection(*ends) if ends else set()
+        elif isinstance(statement, ast.For):
+            names |= read(statement.iter) - known | read_in_iteration(statement) - known
+            names |= read_first(statement.orelse, set(known))
+        elif isinstance(statement, ast.While):
+            names |= read_in_iteration(statement) - known | read_first(statement.orelse, set(known))
+        else:
+            names |= read(statement) - known
+            known |= _surely_assigned(statement)
+    return names
+
+
+def _surely_assigned(statement: ast.stmt) -> set[str]:
+    if isinstance(statement, ast.AnnAssign) and statement.value:
+        return _plain_targets([statement.target])
+    return _plain_targets(statement.targets) if isinstance(statement, ast.Assign) else set()
+
+
+def _plain_targets(targets: list[ast.expr]) -> set[str]:
+    """The variables that assigning to these targets sets, whatever happens."""
+    conditional = {it.target.id for it in in_scope(targets) if isinstance(it, ast.NamedExpr)}
+    return assigned(targets) - conditional
+
+
+def read_in_iteration(loop: ast.For | ast.While) -> set[str]:
+    """The variables that an iteration may read before it assigns them."""
+    if isinstance(loop, ast.For):
+        return read(loop.target) | read_first(loop.body, _plain_targets([loop.target]))
+    return read(loop.test) | read_first(loop.body, set())
