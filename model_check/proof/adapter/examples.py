@@ -117,11 +117,9 @@ def _fields(value: Description, name: str, example: Example) -> dict[str, str]:
         and any(isinstance(it, Rows) for it in value.parts)
     ):
         return {f"len({name.removeprefix('.')})": str(len(plain))}
-    is_data = (
-        (not callable(plain)
-        and not text.startswith("<"))
-        or type(plain).__class__.__name__ == "EnumType"
-    )
+    is_data = (not callable(plain) and not text.startswith("<")) or type(
+        plain
+    ).__class__.__name__ == "EnumType"
     return {name: text[:_LONGEST_TEXT]} if is_data else {}
 
 

@@ -231,10 +231,8 @@ def _of_class(kind: type) -> Any:
         return lambda value: kind(_member_value(kind, value))
     if issubclass(kind, BaseException):
         return kind
-    if (
-        not is_transparent(kind)
-        or (type(kind).__call__ is not type.__call__
-        and not _is_rewritten(type(kind).__call__))
+    if not is_transparent(kind) or (
+        type(kind).__call__ is not type.__call__ and not _is_rewritten(type(kind).__call__)
     ):
         return _refuse(kind)
     prepare_class(kind)

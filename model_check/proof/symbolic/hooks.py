@@ -9,19 +9,52 @@ from types import FunctionType
 from typing import Any
 
 from model_check.proof.symbolic.branches import Signal
-from model_check.proof.symbolic.calls import prepare_class
+from model_check.proof.symbolic.calls import callee, prepare_class
 from model_check.proof.symbolic.execution import MOST_STATEMENTS, RUN, Place
-from model_check.proof.symbolic.iteration import Body, Generated, as_generated, require_restorable
+from model_check.proof.symbolic.iteration import (
+    Body,
+    Generated,
+    Producer,
+    as_generated,
+    each,
+    repeat,
+    require_restorable,
+)
 from model_check.proof.symbolic.lists import sequence
 from model_check.proof.symbolic.objects import is_transparent
-from model_check.proof.symbolic.operations import identical
+from model_check.proof.symbolic.operations import (
+    attributes,
+    identical,
+    in_place,
+    is_in,
+    item,
+    new_set,
+    spliced,
+    unpacked,
+    writable,
+)
 from model_check.proof.symbolic.primitives import is_caught
 from model_check.proof.symbolic.stand_ins import Unknown
 from model_check.proof.symbolic.subsets import SymbolicSubset
+from model_check.proof.symbolic.texts import formatted, modulo
 
 __all__ = [
-    *("Producer", "attributes", "callee", "is_in", "each", "formatted", "identical", "in_place"),
-    *("item", "modulo", "new_set", "repeat", "sequence", "spliced", "unpacked", "writable"),
+    "Producer",
+    "attributes",
+    "callee",
+    "each",
+    "formatted",
+    "identical",
+    "in_place",
+    "is_in",
+    "item",
+    "modulo",
+    "new_set",
+    "repeat",
+    "sequence",
+    "spliced",
+    "unpacked",
+    "writable",
 ]
 
 NAME = "__symbolic__"
