@@ -7,6 +7,7 @@
 - `searches/`: how soon ``raft-ref conform`` finds bugs, with and without an adapter's own runs;
 - `libraries`: how long a whole check of a library takes;
 - `real_bugs/`: how many of the libraries' historical bugs it finds;
+- `proofs`: how long ``raft-ref prove`` takes for a user's Raft, and in how much memory;
 - `traces`: how fast ``raft-ref trace`` checks the traces that `recordings` generates;
 - `wires`: how fast ``raft-ref wire`` is, and in how much memory;
 - `histories`: how fast ``raft-ref linearizable`` is;

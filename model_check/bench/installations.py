@@ -19,6 +19,11 @@ from model_check.bench.orphans import waiting_for_orphans
 
 THIS = (sys.executable, "-m", "model_check")
 """The command of this installation."""
+_PEAK = (
+    "import resource, subprocess, sys; code = subprocess.call(sys.argv[1:]); "
+    "print(resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss); sys.exit(code)"
+)
+"""A child inherits the peak memory of its parent, so a small process starts the command."""
 
 
 class BenchFailed(Exception):
@@ -66,3 +71,13 @@ def timed(words: Sequence[str]) -> TimedProcess:
         seconds,
         sum(os.times()[2:4]) - spent,
     )
+
+
+def timed_with_memory(words: Sequence[str]) -> tuple[TimedProcess, int]:
+    """Return `timed`, and the peak memory of the command's largest process in bytes. The output has
+    a further line at its end. A command that cannot be started has used no memory."""
+    done = timed([sys.executable, "-c", _PEAK, *words])
+    peak = done.output.rstrip().rpartition(b"\n")[2]
+    # ru_maxrss counts bytes on macOS, and KiB elsewhere.
+    unit = 1 if sys.platform == "darwin" else 1024
+    return done, int(peak) * unit if peak.isdigit() else 0

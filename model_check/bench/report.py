@@ -13,6 +13,7 @@ from model_check.bench.histories import HistorySpeed
 from model_check.bench.libraries import QuickCheck
 from model_check.bench.on_ray import TimedSearch
 from model_check.bench.profile import ProfiledSearch
+from model_check.bench.proofs import ProofCost
 from model_check.bench.real_bugs.measure import BugResult
 from model_check.bench.real_bugs.project import SimulationSpeed
 from model_check.bench.searches.comparison import SearchComparison
@@ -61,6 +62,13 @@ class BugsBenchReport(MeasuredReport, frozen=True, kw_only=True):
     """With `--project`: the speeds of the shipped adapter and of the project's adapter."""
     against: Sequence[BugResult] = ()
     """With `--against`: the other installation's result for each of the same bugs."""
+
+
+class ProofBenchReport(MeasuredReport, frozen=True, kw_only=True):
+    """`raft-ref prove`, measured on users' Rafts."""
+
+    command: Literal["bench prove"] = "bench prove"
+    proofs: Annotated[Sequence[ProofCost], Meta(min_length=1)]
 
 
 class TraceBenchReport(MeasuredReport, frozen=True, kw_only=True):

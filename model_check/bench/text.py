@@ -8,6 +8,7 @@ from model_check.bench.engines import Comparison, Measurement
 from model_check.bench.histories import HistorySpeed
 from model_check.bench.on_ray import TimedSearch
 from model_check.bench.profile import ProfiledSearch
+from model_check.bench.proofs import ProofCost
 from model_check.bench.traces import TraceSpeed
 from model_check.bench.wires import WireCost, WireSpeed
 from model_check.output.answer import Table
@@ -131,6 +132,27 @@ def wires_table(speeds: Sequence[WireSpeed]) -> Table:
             cells.append(f"{each.against.processor_seconds / each.processor_seconds:.2f}")
         rows.append(cells)
     return Table(header, rows)
+
+
+def proofs_table(costs: Sequence[ProofCost]) -> Table:
+    """A row for each Raft and size, and one for all sizes of a Raft, one after the other."""
+
+    def row(raft: str, parts: Sequence[ProofCost]) -> list[str]:
+        return [
+            raft,
+            ", ".join(str(each.servers) for each in parts),
+            f"{sum(each.paths for each in parts):,}",
+            f"{sum(each.goals for each in parts):,}",
+            f"{sum(each.processor_seconds for each in parts):.1f}",
+            f"{max(each.memory_bytes for each in parts) / 2**20:.0f}",
+        ]
+
+    rows = []
+    for raft in dict.fromkeys(each.raft for each in costs):
+        of_raft = [each for each in costs if each.raft == raft]
+        rows += [row(raft, [each]) for each in of_raft]
+        rows += [row(raft, of_raft)] if len(of_raft) > 1 else []
+    return Table(["Raft", "servers", "paths", "goals", "processor seconds", "MiB"], rows)
 
 
 def histories_table(speeds: Sequence[HistorySpeed]) -> Table:

@@ -8,7 +8,6 @@ shows how both costs grow.
 from __future__ import annotations
 
 import json
-import sys
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from itertools import count, islice
@@ -16,16 +15,11 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
 
-from model_check.bench.installations import BenchFailed, timed
+from model_check.bench.installations import BenchFailed, timed_with_memory
 
 ROUNDS_PER_TERM = 1000
 _TURNS = 3
 """How often each installation is timed. Other work only ever adds time, so the fastest counts."""
-_PEAK = (
-    "import resource, subprocess, sys; code = subprocess.call(sys.argv[1:]); "
-    "print(resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss); sys.exit(code)"
-)
-"""A child inherits the peak memory of its parent, so a small process starts the command."""
 
 
 @dataclass(frozen=True, slots=True, order=True)
@@ -67,16 +61,14 @@ def measure_wires(
 
 
 def _cost(installation: Sequence[str], path: Path) -> WireCost:
-    done = timed([sys.executable, "-c", _PEAK, *installation, "wire", str(path)])
+    done, memory_bytes = timed_with_memory([*installation, "wire", str(path)])
     said = done.output.decode(errors="replace").splitlines()
     if not done.has_checked_all:
         problem = done.complaint or "".join(said[:1])
         raise BenchFailed(
             f"{' '.join(installation)} wire has exit code {done.exit_code}: {problem}"
         )
-    # ru_maxrss counts bytes on macOS, and KiB elsewhere.
-    unit = 1 if sys.platform == "darwin" else 1024
-    return WireCost(done.processor_seconds, int(said[-1]) * unit)
+    return WireCost(done.processor_seconds, memory_bytes)
 
 
 def busy_wire() -> Iterator[dict[str, Any]]:

@@ -86,6 +86,8 @@ class Target(ABC):
     """Whether its sources are files of the user's."""
     has_own_adapter: bool = True
     """Whether the user has written its adapter, and so can follow advice about that."""
+    seems_provable: bool = False
+    """Whether its adapter seems to be of the kind that ``raft-ref prove`` takes."""
     builds_to_probe: bool = False
     """Whether `probed` runs another build, which may take minutes."""
 

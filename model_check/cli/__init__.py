@@ -13,6 +13,7 @@ A module has the name of its command, such as `check` or `conform_play`, or of o
 - `bench_conform` also has ``bench bugs``, and `bench_searches` does the work of
   ``bench conform LIBRARY``. The options of ``bench cluster`` are in `bench`, and its work in
   `bench_cluster`.
+- `prove_adapter` also decides when a plain ``prove`` means that subcommand.
 - `adapter_copy` is ``adapter new --library``, and `explore_saved` is ``explore --replay``.
 - `conform_threads` has ``conform``, its replay and ``adapter test`` for a Raft with threads.
 - Any other subcommand without a module is in that of its parent, as ``adapter test`` is in

@@ -19,6 +19,7 @@ from model_check.adapters.skeletons import SKELETONS
 from model_check.building.catalogue import libraries
 from model_check.building.errors import TargetError
 from model_check.building.projects.file import PROJECT_FILE, Project, find_project
+from model_check.building.projects.python_adapter import project_seems_provable
 from model_check.building.projects.scaffold.files import Scaffold
 from model_check.building.projects.scaffold.layout import DEFAULT_FOLDER, choose_layout, relative
 from model_check.building.projects.scaffold.plan import ON_KIT, PROGRAM, plan_project
@@ -160,7 +161,7 @@ def _extend(project: Project, language: str, *, workflow: bool) -> None:
     if not workflow:
         raise TargetError(f"{project} exists, and has an adapter: for a second one, give a DIR")
     scaffold = Scaffold()
-    add_workflow(scaffold, language, project.directory)
+    add_workflow(scaffold, language, project.directory, proves=project_seems_provable(project))
     scaffold.write()
     _report(scaffold, [])
 
@@ -179,7 +180,7 @@ def _create(
         language, layout, kit=chosen_kit, is_quick=workflow or not is_dir_alone, profile=profile
     )
     if workflow:
-        add_workflow(scaffold, language, layout.project)
+        add_workflow(scaffold, language, layout.project, proves=language == "python")
     scaffold.write()
     if on_kit:
         install_kits(layout.project)  # for the editor
@@ -202,6 +203,7 @@ def _create(
         ("test", f"raft-ref adapter test{command}"),
         ("check", f"raft-ref conform{command}"),
         ("in one step", "raft-ref conform") if is_dir_alone else ("as a test", scaffold.test),
+        ("prove", "raft-ref prove" if language == "python" else ""),
     ]
     _report(scaffold, rows)
 

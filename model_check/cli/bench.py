@@ -12,9 +12,11 @@ from model_check.bench.engines import SIZES, Size, compare_with_tlc, measure
 from model_check.bench.histories import measure_histories
 from model_check.bench.on_ray import compare_with_threads
 from model_check.bench.profile import profile_engine
+from model_check.bench.proofs import measure_proofs
 from model_check.bench.report import (
     BenchReport,
     HistoryBenchReport,
+    ProofBenchReport,
     RayBenchReport,
     TraceBenchReport,
     WireBenchReport,
@@ -23,6 +25,7 @@ from model_check.bench.text import (
     engines_table,
     histories_table,
     profiles_table,
+    proofs_table,
     ray_table,
     tlc_table,
     traces_table,
@@ -140,6 +143,33 @@ def cluster_command(
 
 bench_command.add_command(conform_command)
 bench_command.add_command(bugs_command)
+
+
+@bench_command.command("prove")
+@click.option(
+    "--servers",
+    "sizes",
+    type=click.IntRange(2, 9),
+    multiple=True,
+    default=(3, 4, 5),
+    help="A size of cluster; may be given several times.",
+)
+@json_option
+def proofs_command(*, sizes: tuple[int, ...], json_path: Path | None) -> int:
+    """Measure how long prove takes for a user's Raft (needs raft-ref[proof]).
+
+    The Rafts are the tutorial's, which is mutable, and a pure one with its own types. The times are
+    processor seconds of a whole command for each size, and the memory is that of its largest
+    process.
+
+    Exit codes: 0 measured; 2 usage, or it could not be measured.
+    """
+    with measuring() as on_progress:
+        costs = list(measure_proofs(sizes, on_progress))
+    is_stdout_free = write_json(ProofBenchReport(proofs=costs), json_path)
+    if is_stdout_free:
+        show_table(proofs_table(costs))
+    return 0
 
 
 @bench_command.command("trace")

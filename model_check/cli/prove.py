@@ -18,6 +18,7 @@ from msgspec.structs import replace
 from model_check.cli.answers import give_answer
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import jobs_option, json_option, only_known
+from model_check.cli.prove_adapter import ProveGroup, adapter_command
 from model_check.cli.prove_core import (
     SolverChoice,
     core_command,
@@ -79,7 +80,12 @@ def _only_assumed(context: object, option: object, names: tuple[str, ...]) -> tu
     return names
 
 
-@click.group("prove", invoke_without_command=True, subcommand_metavar="[COMMAND]")
+@click.group(
+    "prove",
+    cls=ProveGroup,
+    invoke_without_command=True,
+    subcommand_metavar="[COMMAND | -- ADAPTER...]",
+)
 @click.option(
     "--property",
     "properties",
@@ -144,13 +150,18 @@ def prove_command(
     core: str | None,
     json_path: Path | None,
 ) -> int:
-    """Prove that the core's source keeps Raft's properties, without bounds.
+    """Prove that your Raft in Python, or the core, keeps Raft's properties.
 
-    For any number of servers and terms, and any log length. First, every step of the core obeys the
-    rules (raft-ref prove core). Second, invariants hold initially, every step that obeys the rules
-    preserves them, and they imply the properties. Both parts hold for asynchronous disks, too,
-    and for changes of members that take effect on append or on apply. A row gives the result of
-    raft-ref prove progress, which does not affect the exit code. Needs raft-ref[proof].
+    With -- python adapter.py, or in a project with a Python adapter, this is raft-ref prove
+    adapter, which proves your Raft and has options of its own. In such a project, --rules-only
+    still proves the rules, and --extended the core with them.
+
+    Otherwise it proves the core's source, for any number of servers and terms, and any log length.
+    First, every step of the core obeys the rules (raft-ref prove core). Second, invariants hold
+    initially, every step that obeys the rules preserves them, and they imply the properties. Both
+    parts hold for asynchronous disks, too, and for changes of members that take effect on append
+    or on apply. A row gives the result of raft-ref prove progress, which does not affect the exit
+    code. Needs raft-ref[proof].
 
     Exit codes: 0 proved: every obligation is; 1 violated: a run of the core breaks a rule; 2 usage;
     4 unknown: some obligation was not proved, which does not mean that it is wrong.
@@ -199,6 +210,7 @@ def prove_command(
     return give_answer(answer, report, json_path=json_path)
 
 
+prove_command.add_command(adapter_command)
 prove_command.add_command(core_command)
 prove_command.add_command(progress_command)
 prove_command.add_command(paths_command)

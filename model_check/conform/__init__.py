@@ -12,4 +12,5 @@ progress. `first_sight` shows and saves a finding as soon as it is seen.
 
 `after_proof/` searches for a run that shows why the proof of a Python adapter has failed.
 `adapter_test/` has the answer and the report of ``raft-ref adapter test``.
+`proving/` directs ``raft-ref prove`` for a user's Raft, and calls `after_proof/` wherever it fails.
 """

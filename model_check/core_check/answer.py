@@ -44,13 +44,14 @@ from raft_ref.support.text import listed
 from spec.milestones import DESCRIPTIONS
 from spec.monitor.profiles import profile_named
 
-_PAPER_NAMES = {
+PAPER_NAMES = {
     "ElectionSafety": "Election Safety",
     "LeaderAppendOnly": "Leader Append-Only",
     "LogMatching": "Log Matching",
     "LeaderCompleteness": "Leader Completeness",
     "StateMachineSafety": "State Machine Safety",
 }
+"""The names that the properties of Figure 3 have in the paper."""
 MOST_MILESTONES = 2
 """The milestones that a caveat names for each option with which a run would reach them."""
 
@@ -172,8 +173,8 @@ def _describe_checks(setup: Setup) -> str:
     """Return what each state was checked for: the properties of Figure 3 by their names there, and
     the number of the others."""
     names = setup.applicable_properties
-    named = [name for name in names if name in _PAPER_NAMES or len(names) <= 2]
-    parts = [_PAPER_NAMES.get(name, name) for name in named]
+    named = [name for name in names if name in PAPER_NAMES or len(names) <= 2]
+    parts = [PAPER_NAMES.get(name, name) for name in named]
     others = len(names) - len(named)
     if others:
         parts.append(f"{others} more" if named else count(others, "property", "properties"))

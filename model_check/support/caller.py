@@ -1,6 +1,6 @@
 """Names the options of a check as its caller would set them.
 
-A check is started from a shell, or by `raft_ref.testing.assert_conforms`, whose user has keywords
+A check is started from a shell, or by a function of `raft_ref.testing`, whose user has keywords
 instead of options. Each has a table of words for the advice in an answer:
 
 >>> for_caller("depth", "deep")
@@ -20,6 +20,9 @@ COMMAND_LINE = {
     "seed": "--seed",
     "allow-untested": "--allow-untested {0}",
     "test-adapter": "raft-ref adapter test checks your adapter",
+    "allow-unproved": "--allow-unproved {0}, or set allow_unproved in raft-ref.toml",
+    "conform": "raft-ref conform",
+    "prove": "{0}",
 }
 KEYWORDS = {
     "depth": 'depth="{0}"',
@@ -28,6 +31,9 @@ KEYWORDS = {
     "seed": "seed",
     "allow-untested": 'allow_untested="{0}"',
     "test-adapter": "",
+    "allow-unproved": 'allow_unproved="{0}"',
+    "conform": "assert_conforms",
+    "prove": "assert_proved",
 }
 
 

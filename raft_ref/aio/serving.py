@@ -103,6 +103,7 @@ def serve(server_type: type[Server]) -> None:
     if Server not in getattr(server_type, "__mro__", ()):
         kinds = "AsyncioServer or ThreadedServer"
         raise TypeError(f"serve() takes a subclass of {kinds}, not {server_type!r}")
+    os.environ.pop(adapter.LAUNCH_FILE, None)  # the prover cannot run this kit's servers
     _confine()
     Files.current = None
     sys.stdin = standard.Console()

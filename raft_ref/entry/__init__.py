@@ -10,6 +10,7 @@ The entry points are in ``raft_ref`` because other projects are unlikely to have
 name. They are launchers: each sets the path, and then starts a function of the checker by its name.
 
 - `cli` is the console script, and `core_adapter` runs the core behind an adapter.
+- `prover` starts a worker of ``raft-ref prove`` in the Python of the user's adapter.
 - `pytest_plugin` adds ``raft-ref conform`` to pytest, and `findings` keeps a failed test's run.
 - `class_adapter` runs a class from a test file as an adapter, with `definitions` and `stand_ins`.
 """
@@ -28,10 +29,12 @@ FIRST_ENVIRONMENT = dict(os.environ)
 """The environment before any test has changed it: pytest loads its plugins first."""
 CLASS_ADAPTER = "raft_ref.entry.class_adapter"
 """The module that runs a user's class as an adapter."""
+PROVER = str(Path(__file__).resolve().with_name("prover.py"))
+"""The script that proves a user's adapter."""
 FINDINGS_DIRECTORY = "RAFT_REF_FINDINGS"
 """The variable by which a test has the run of a finding saved outside the user's cache."""
 WITH_KEYWORDS = "RAFT_REF_KEYWORDS"
-"""The variable by which `assert_conforms` has an answer name its keywords instead of options."""
+"""The variable by which `raft_ref.testing` has an answer name its keywords instead of options."""
 
 OURS = ("raft_ref", "spec", "model_check")
 """The packages that must be imported from the same directory as this one."""

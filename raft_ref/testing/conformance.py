@@ -1,10 +1,10 @@
-"""`assert_conforms`: ``raft-ref conform`` as one call in a test."""
+"""`assert_conforms` and `assert_proved`: ``raft-ref conform`` and ``prove`` as calls in a test."""
 
 from __future__ import annotations
 
 import json
 import os
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Literal
@@ -51,9 +51,7 @@ def assert_conforms(
         RuntimeError: if the adapter or raft-ref has failed, so that the Raft was not checked.
         TypeError, ValueError: if an argument is wrong.
     """
-    if is_adapter_process():
-        raise RuntimeError("call assert_conforms in a test, not while its file is imported")
-    require("adapters")
+    _require_test("assert_conforms")
     given = {
         "depth": depth,
         "seed": seed,
@@ -68,17 +66,69 @@ def assert_conforms(
         "workers": workers,
     }
     chosen = Session.options | {name: value for name, value in given.items() if value is not None}
-    words = [f"--{name}={value}" for name, value in chosen.items()]
-    words += [f"--option={name}={value}" for name, value in option_pairs(options or {})]
+    words = _option_words(chosen, options)
     if fail_on in (None, "any"):  # or the first finding might be one that is tolerated
         words.append("--stop-at-first")
-    words += ["--", *class_command(server)]
+    _assert_passes("conform", words, server)
+
+
+def assert_proved(
+    server: type,
+    *,
+    options: Mapping[str, str] | None = None,
+    servers: int | Sequence[int] | None = None,
+    allow_unproved: str | None = None,
+    budget: float | None = None,
+    step_timeout: float | None = None,
+    workers: int = 1,
+) -> None:
+    """Prove a Raft safe for unbounded terms and logs, as ``raft-ref prove`` does.
+
+    ``server`` is a subclass of `raft_ref.adapter.AdapterServer`, which other processes import anew,
+    as for `assert_conforms`. ``servers`` has the sizes of cluster: by default three, four and five,
+    or the class's ``fixed_servers``. The other arguments are the command's options of the same
+    names. A pass prints what is proved, and on which assumptions.
+
+    Raises:
+        AssertionError: with a short run to a bug; or with the reason why there is no proof.
+        RuntimeError: if the adapter or raft-ref has failed, so that the Raft was not checked.
+        TypeError, ValueError: if an argument is wrong, or the solver is not installed.
+    """
+    _require_test("assert_proved")
+    sizes = ",".join(map(str, servers)) if isinstance(servers, list | tuple | range) else servers
+    given = {
+        "servers": sizes,
+        "allow-unproved": allow_unproved,
+        "budget": budget,
+        "step-timeout": step_timeout,
+        "workers": workers,
+    }
+    # A baseline accepts findings, but no proof goes through a bug.
+    defaults = {name: value for name, value in Session.options.items() if name != "baseline"}
+    chosen = defaults | {name: value for name, value in given.items() if value is not None}
+    _assert_passes("prove", _option_words(chosen, options), server)
+
+
+def _require_test(function: str) -> None:
+    if is_adapter_process():
+        raise RuntimeError(f"call {function} in a test, not while its file is imported")
+    require("adapters")
+
+
+def _option_words(chosen: Mapping[str, object], options: Mapping[str, str] | None) -> list[str]:
+    words = [f"--{name}={value}" for name, value in chosen.items()]
+    return words + [f"--option={name}={value}" for name, value in option_pairs(options or {})]
+
+
+def _assert_passes(command: str, words: Sequence[str], server: type) -> None:
+    """Run ``command`` of raft-ref on ``server``. Print a pass, and raise any other answer."""
+    words = [*words, "--", *class_command(server)]
     with TemporaryDirectory(prefix="raft-ref-") as folder:
         schedule = Path(folder, "run.json")
         with findings_directory(server.__name__) as findings:
             variables = {FINDINGS_DIRECTORY: findings, WITH_KEYWORDS: "1"}
             done = run_command(
-                "conform", f"--save-schedule={schedule}", *words, environment=variables
+                command, f"--save-schedule={schedule}", *words, environment=variables
             )
         failure = _traceback_in(schedule)
     text = f"{message_of(done)}\n\n{failure}".rstrip()

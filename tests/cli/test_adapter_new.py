@@ -1,6 +1,7 @@
 """``raft-ref adapter new``, as far as it needs no compiler; see also ``tests/integration/kits``."""
 
 import json
+import re
 import runpy
 import sys
 import textwrap
@@ -219,7 +220,25 @@ def test_only_the_first_pull_request_may_go_without_a_base(
 
 
 def workflow_script():
-    return textwrap.dedent(WORKFLOW.read_text().split("run: |")[1].split("- uses")[0])
+    (script,) = re.findall(r"(?m)^ {10}export .*\n(?: {10}.*\n)+", WORKFLOW.read_text())
+    return textwrap.dedent(script)
+
+
+@pytest.mark.parametrize("language", ["python", "c"])
+@pytest.mark.parametrize("is_added_later", [False, True])
+def test_only_a_workflow_for_python_proves(language, is_added_later):
+    if is_added_later:
+        assert new(language) == 0
+    assert new(language, "--workflow") == 0
+    for words in ("run: raft-ref prove", "raft-ref[proof]"):
+        assert (words in WORKFLOW.read_text()) == (language == "python")
+
+
+def test_a_workflow_for_the_asyncio_kit_does_not_prove():
+    assert new("python") == 0
+    write({"raft-check/adapter.py": "from raft_ref.aio import serve  # and no AdapterServer"})
+    assert new("python", "--workflow") == 0
+    assert "raft-ref prove" not in WORKFLOW.read_text()
 
 
 @pytest.mark.expensive

@@ -5,7 +5,7 @@ import json
 import pytest
 from jsonschema import Draft202012Validator
 
-from model_check.bench import wires
+from model_check.bench import installations
 from model_check.bench.installations import TimedProcess
 from model_check.cli.main import run
 from spec import formats
@@ -18,7 +18,7 @@ def old(monkeypatch):
     """The results of the other installation, in their order."""
     old = [TimedProcess(0, b"conforms\n4096\n", "", 9, seconds) for seconds in (3, 1.5, 2) * 2]
     own = TimedProcess(0, b"conforms\n2048\n", "", 9, 2.0)
-    monkeypatch.setattr(wires, "timed", lambda words: old.pop(0) if "old" in words else own)
+    monkeypatch.setattr(installations, "timed", lambda words: old.pop(0) if "old" in words else own)
     return old
 
 

@@ -10,6 +10,7 @@ import pytest
 
 from model_check.cli.help import command_helps
 from model_check.cli.main import cli, run
+from model_check.cli.prove_adapter import ProveGroup
 
 
 def commands():
@@ -64,6 +65,9 @@ def test_both_examples_are_parsed(words, tmp_path, monkeypatch, capsys):
     first, second = command_helps()[words].examples
     for arguments in (shlex.split(each.partition(">")[0]) for each in (first, second)):
         command = commands()[words]
+        arguments[:] = (
+            command.completed(arguments) if isinstance(command, ProveGroup) else arguments
+        )
         if isinstance(command, click.Group) and arguments and not arguments[0].startswith("-"):
             command = command.commands[arguments.pop(0)]
         # click caches the help option of a command: without the settings, later tests lack -h.

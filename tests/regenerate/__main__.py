@@ -11,7 +11,7 @@ import click
 
 from tests.regenerate import Files
 
-QUICK = ("schemas", "kept-runs", "locks", "tables", "state-graph", "safety-pictures")
+QUICK = ("schemas", "kept-runs", "locks", "tables", "state-graph", "safety-pictures", "tutorial")
 """In this order, since the tables are made from the files before them."""
 SLOW = ("smallest-bounds", "what-to-log", "unsat-cores", "findings")
 """These take minutes even if nothing is stale, and the last builds other implementations."""

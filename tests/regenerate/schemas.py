@@ -27,12 +27,14 @@ from model_check.bench.report import (
     BugsBenchReport,
     ConformBenchReport,
     HistoryBenchReport,
+    ProofBenchReport,
     RayBenchReport,
     TraceBenchReport,
     WireBenchReport,
 )
 from model_check.cluster.report import SimulationReport, TortureReport
 from model_check.conform.adapter_test.report import SelfTestReport
+from model_check.conform.proving.report import ProveAdapterReport
 from model_check.conform.report.failure import FailureReport
 from model_check.conform.report.plan import AdapterPlanReport
 from model_check.conform.report.replay import PlayedScheduleReport, ScheduleReport
@@ -158,6 +160,7 @@ SCHEMAS: Mapping[str, Schema] = {
     ),
     "adapter_test_report": Schema("Report of raft-ref adapter test", (SelfTestReport,)),
     "bench_cluster_report": Schema("Report of raft-ref bench cluster", (ClusterBenchReport,)),
+    "bench_prove_report": Schema("Report of raft-ref bench prove", (ProofBenchReport,)),
     "bench_trace_report": Schema("Report of raft-ref bench trace", (TraceBenchReport,)),
     "bench_wire_report": Schema("Report of raft-ref bench wire", (WireBenchReport,)),
     "bench_bugs_report": Schema("Report of raft-ref bench bugs", (BugsBenchReport,)),
@@ -203,7 +206,15 @@ SCHEMAS: Mapping[str, Schema] = {
     ),
     "prove_report": Schema(
         "Report of raft-ref prove and its subcommands",
-        (ProveReport, ProveCoreReport, ProveProgressReport, ProvePathsReport, SatisfiableReport),
+        (
+            ProveReport,
+            ProveAdapterReport,
+            FailureReport,
+            ProveCoreReport,
+            ProveProgressReport,
+            ProvePathsReport,
+            SatisfiableReport,
+        ),
     ),
     "path_vectors": Schema("Test vectors for the paths of the core", (PathCaseFile,)),
     "replay_report": Schema("Report of a replay by raft-ref check", (ReplayReport,)),

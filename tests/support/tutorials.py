@@ -20,9 +20,10 @@ def blocks(page, language):
     return [text for _, its, text in found if its == language and not text.startswith(">>>")]
 
 
-def first_part(*, is_broken=False):
+def first_part(*, is_broken=False, is_proved=False):
     *correct, bug = blocks(FIRST, "python")
-    (test,) = blocks(FIRST, "py")
+    test, proof = blocks(FIRST, "py")
+    test += f"\n\n{proof}" if is_proved else ""
     return {"raft.py": "\n\n".join([*correct, bug] if is_broken else correct), "test_raft.py": test}
 
 

@@ -11,6 +11,7 @@ from dataclasses import dataclass, replace
 
 from model_check.building.probed import ProbedBuild
 from model_check.building.projects.probed import probed_script, python_program
+from model_check.building.projects.python_adapter import seems_provable
 from model_check.building.session import BuildSession
 from model_check.building.target import CommandTarget, Target
 from model_check.stepped.protocol.cluster import Adapter
@@ -18,7 +19,9 @@ from model_check.stepped.protocol.cluster import Adapter
 
 def load_command(words: tuple[str, ...]) -> Target:
     """Return the target of ``-- COMMAND``. Its sources are known if it is a Python program."""
-    return (_ScriptTarget if python_program(words) else CommandTarget).of(words)
+    if not python_program(words):
+        return CommandTarget.of(words)
+    return replace(_ScriptTarget.of(words), seems_provable=seems_provable(words))
 
 
 @dataclass(frozen=True, kw_only=True)

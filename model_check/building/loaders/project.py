@@ -30,6 +30,7 @@ from model_check.building.projects.build import build_project
 from model_check.building.projects.file import Project
 from model_check.building.projects.go_modules import own_module
 from model_check.building.projects.probed import language_of, probed_project, sources_in
+from model_check.building.projects.python_adapter import project_seems_provable
 from model_check.building.projects.threads import start_failure
 from model_check.building.session import BuildSession
 from model_check.building.target import Target
@@ -56,6 +57,7 @@ def load_project(project: Project, file_options: Collection[str] = ()) -> Target
         package=own_module(project) if project.table.threads else "",
         quick_share=project.table.quick_share,
         has_sources=not project.table.program,
+        seems_provable=project_seems_provable(project),
         builds_to_probe=bool(project.table.build),
         known_bugs_file=project.known_bugs_file,
     )

@@ -3,6 +3,7 @@
 `file` reads that file, and `build` runs its build. `base` builds an earlier revision, if need be
 with today's `adapter_files`. `probed` makes the `probed_build` for locations and coverage, in which
 only the `protocol_code` counts. `go_modules` lets an adapter use the ``vendor`` folder of its Raft.
+`python_adapter` guesses whether the adapter can be proved.
 
 The base and the probes are built in `copies`. `relocation` keeps a copy from using the original,
 and `installs` from replacing the original's programs. `omissions` keeps a copy small, and

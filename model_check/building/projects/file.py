@@ -66,6 +66,7 @@ _EXAMPLES = {
     "quick_share": "0.25",
     **dict.fromkeys(("threads", "program", "rolling_upgrades"), "true"),
     "depth": '"quick"',
+    "allow_unproved": '["disk-errors"]',
     "loss": "false",
     "options": '{NAME = "VALUE"}',
     **dict.fromkeys(("servers", "voters", "max_in_flight", "seed", "workers", "step_timeout"), "3"),
@@ -106,6 +107,7 @@ class ConformTable(msgspec.Struct, frozen=True, kw_only=True):
     workers: int | None = None
     budget: _Text | float | None = None
     step_timeout: float | None = None
+    allow_unproved: tuple[_Text, ...] | None = None
 
     @property
     def runs_in_world(self) -> bool:

@@ -55,12 +55,13 @@ from raft_ref.support.packages import is_installed
 
 FIRST_START = 900.0
 """Seconds in which an adapter with probes must start, which may include ``cargo run``'s build."""
-_TOOLS = {
+TOOLS = {
     "python": r"\bpython|\.py\b",
     "go": r"\bgo\b",
     "rust": r"\bcargo\b|\btarget/(?:debug|release)",
     "java": r"\b(?:javac?|mvnw?|gradlew?)\b",
 }
+"""By language: a pattern for the commands that build or start a program in it."""
 WITH_LINE_NUMBERS = "debug = 1", "strip = false"
 """The settings with which a Rust program prints line numbers in the stack of a panic."""
 _ALIGNMENT = 32
@@ -170,7 +171,7 @@ def language_of(project: Project, tree: Tree) -> str:
     commands = f"{project.table.build} {project.table.adapter}"
     found = [
         (
-            bool(re.search(_TOOLS[language], commands)),
+            bool(re.search(TOOLS[language], commands)),
             (project.root / name).is_relative_to(project.directory),
             language,
         )
@@ -262,13 +263,14 @@ def _start(adapter: Adapter, command: tuple[str, ...], remedy: str) -> None:
         raise TargetError(f"the adapter does not start with probes ({failed}): {remedy}") from None
 
 
-def python_program(command: Sequence[str]) -> Path | None:
-    """Return the script or module that ``command`` runs, unless it is part of raft-ref."""
+def python_program(command: Sequence[str], directory: Path = Path()) -> Path | None:
+    """Return the script or module that ``command`` runs in ``directory``, unless it is part of
+    raft-ref."""
     for before, word in zip(("", *command), command, strict=False):
         module = word.replace(".", "/")
         for name in (f"{module}.py", f"{module}/__main__.py") if before == "-m" else (word,):
-            if word != CLASS_ADAPTER and name.endswith(".py") and os.path.isfile(name):
-                path = Path(name).resolve()
+            if word != CLASS_ADAPTER and name.endswith(".py") and os.path.isfile(directory / name):
+                path = (directory / name).resolve()
                 return path if _OWN_FOLDERS.isdisjoint(path.parents) else None
     return None
 

@@ -42,7 +42,7 @@ class _LibraryOption(click.Option):
         for parameter in ctx.command.params:
             if parameter.name == "verbose":
                 parameter.handle_parse_result(ctx, opts, args)
-        needs_adapter = str(ctx.command.name).split()[0] in ("conform", "test")
+        needs_adapter = str(ctx.command.name).split()[0] in ("conform", "test", "adapter")
         only_prints = ctx.resilient_parsing or "help" in opts or opts.get("library_name") == "list"
         if needs_adapter and not only_prints:
             use_project_file(ctx, opts)

@@ -22,6 +22,7 @@ from model_check.building.catalogue import as_folder, choose
 from model_check.building.errors import TargetError
 from model_check.building.known_bugs import known_bugs_of
 from model_check.building.projects.file import Project, find_project
+from model_check.building.projects.python_adapter import has_python_adapter
 from model_check.cli.options.profile import has_profile
 from model_check.cli.options.usage import given
 from spec.monitor.profiles import PROFILES
@@ -63,6 +64,16 @@ def project_use() -> ProjectUse:
     context = click.get_current_context(silent=True)
     use: ProjectUse | None = context.meta.get(__name__) if context else None
     return use or ProjectUse()
+
+
+def is_in_python_project() -> bool:
+    """Return whether a project file applies here, and starts an adapter in Python.
+
+    Raises:
+        TargetError: if the file is not valid.
+    """
+    project = find_project(Path.cwd(), is_needed=False)
+    return project is not None and has_python_adapter(project)
 
 
 def chosen(*names: str) -> list[str]:

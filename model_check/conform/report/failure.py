@@ -16,7 +16,9 @@ from model_check.stepped.protocol.schedule import SchedulePart, schedule_part
 class FailureReport(Report, frozen=True, kw_only=True):
     """A failure of the adapter itself, which says nothing about its Raft."""
 
-    command: Annotated[str, Meta(pattern="^(conform( explore| play| replay| liveness)?|schedule)$")]
+    command: Annotated[
+        str, Meta(pattern="^(conform( explore| play| replay| liveness)?|schedule|prove adapter)$")
+    ]
     verdict: Literal["adapter-failed"] = "adapter-failed"
     reason: str
     request: str

@@ -14,6 +14,7 @@ import pytest
 from model_check.building.catalogue import libraries
 from model_check.building.known_bugs import known_bugs_of, shipped_schedules
 from model_check.cli.main import cli
+from model_check.cli.prove_adapter import ProveGroup
 from model_check.explain.statements import STATEMENTS
 from model_check.findings.consequence import CONSEQUENCE_KINDS, CONSEQUENCES
 from model_check.trace import verdict as trace_verdict
@@ -49,9 +50,9 @@ def options(command: click.Command) -> set[str]:
 
 def misused(line: str) -> str | None:
     """The word of a command line that ``raft-ref`` does not know."""
-    words, _, _ = line.partition(" -- ")
+    words, dashes, _ = line.partition(" -- ")
     command: click.Command = cli
-    rest = shlex.split(words)
+    rest = shlex.split(words + dashes)
     while isinstance(command, click.Group) and rest and not rest[0].startswith("-"):
         try:
             _, found, rest = command.resolve_command(
@@ -61,6 +62,7 @@ def misused(line: str) -> str | None:
             return rest[0]
         assert found is not None
         command = found
+        rest = command.completed(rest) if isinstance(command, ProveGroup) else rest
     given = (word.partition("=")[0] for word in rest if re.match("--[a-z]", word))
     return next((name for name in given if name not in options(command)), None)
 

@@ -10,8 +10,9 @@ from tests.support.tutorials import FIRST, SECOND, blocks, first_part, second_pa
 pytestmark = pytest.mark.slow("docs")
 
 
+FOUND, PROVED = blocks(FIRST, "text")
 MISTAKES = [
-    (first_part(is_broken=True), *blocks(FIRST, "text")),
+    (first_part(is_broken=True), FOUND),
     *((second_part(number), shown) for number, shown in enumerate(blocks(SECOND, "text"))),
 ]
 
@@ -22,6 +23,7 @@ def test_the_readers_raft_passes(part, tmp_path):
     code, printed = shell(tmp_path, "pytest -rP")
     assert code == 0, printed
     assert "\nconforms" in printed
+    assert ("assert_proved" in printed) == (part is first_part)
 
 
 @pytest.mark.parametrize(("files", "shown"), MISTAKES, ids=range(len(MISTAKES)))
@@ -30,3 +32,10 @@ def test_a_mistake_is_reported(files, shown, tmp_path):
     code, printed = shell(tmp_path, "pytest")
     assert code == 1, printed
     assert not differences(shown.splitlines(), re.sub(r"(?m)^E ", "", printed)), printed
+
+
+def test_the_readers_raft_is_proved(tmp_path):
+    write(tmp_path, first_part(is_proved=True))
+    code, printed = shell(tmp_path, "pytest -rP -k proof")
+    assert code == 0, printed
+    assert not differences(PROVED.splitlines(), printed), printed

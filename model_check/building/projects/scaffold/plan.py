@@ -68,6 +68,7 @@ def plan_project(
             keys=keys | ({"profile": relative(profile, layout.project)} if profile else {}),
             folder=None if may_have_raft else relative(folder, layout.project),
             is_quick=is_quick,
+            proves=language == "python",
         )
     if os.path.lexists(ignore := folder / ".gitignore") and outputs:
         scaffold.advice.append(("edit", f"{relative(ignore)}: add {' and '.join(outputs)}"))

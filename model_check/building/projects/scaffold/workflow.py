@@ -42,8 +42,16 @@ def core_commands(core: str) -> dict[str, str]:
     }
 
 
-def add_workflow(scaffold: Scaffold, language: str, project: Path, core: str | None = None) -> None:
-    """Add the workflow for the directory ``project``: for its project file, or for its ``core``."""
+def add_workflow(
+    scaffold: Scaffold,
+    language: str,
+    project: Path,
+    core: str | None = None,
+    *,
+    proves: bool = False,
+) -> None:
+    """Add the workflow for the directory ``project``: for its project file, or for its ``core``.
+    If it ``proves``, it runs ``raft-ref prove`` after ``raft-ref conform``."""
     root = repository_root(project) or project
     source = install_source()
     path = root / (WORKFLOW.with_stem("raft-ref-core") if core else WORKFLOW)
@@ -54,6 +62,7 @@ def add_workflow(scaffold: Scaffold, language: str, project: Path, core: str | N
         name=path.stem,
         language=language,
         commands=core and core_commands(core),
+        proves=proves,
         go_version=RELEASES[-1],
         source=source,
         directory=relative(project, root),

@@ -10,8 +10,10 @@ adds what the adapter or the network has kept the plan from testing.
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Iterator
 
+from model_check.building.target import target_of
 from model_check.conform.answer.left_out import notes_on_left_out
 from model_check.conform.answer.stepped.summary import CHECK_ADAPTER, SearchSummary, rules_row
 from model_check.explain.advice import advice_after_stop
@@ -60,10 +62,20 @@ def plan_summary(result: PlanResult[ReplayedViolation], subject: AdapterSubject)
         ],
         caveats=[*_share_caveats(result, subject), *limit_caveats(result)],
         notes=[*_notes(result, subject)],
-        advice=advice_after_pass(result),
+        advice=_advice_on_proof(subject) + advice_after_pass(result),
         advice_if_undecided=advice,
         searches=search_cases(result),
     )
+
+
+def _advice_on_proof(subject: AdapterSubject) -> str:
+    """Return the words that lead to ``raft-ref prove``; empty if it cannot take this adapter."""
+    adapter = subject.setup.adapter
+    if not target_of(adapter).seems_provable:
+        return ""
+    options = (f"--option={name}={value}" for name, value in adapter.options)
+    command = shlex.join(["raft-ref", "prove", *options, *adapter.arguments])
+    return f"{for_caller('prove', command)} tries to prove it safe in all runs; "
 
 
 def _share_caveats(result: PlanResult[ReplayedViolation], subject: AdapterSubject) -> Iterator[Row]:

@@ -1,0 +1,48 @@
+"""The request that a worker of the proof gets, and the result that it writes. Both are JSON files.
+
+A worker runs in the user's Python, so this module imports only the standard library.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from model_check.proof.adapter.result import CodeLine, SizeProof
+
+
+@dataclass(frozen=True, kw_only=True)
+class WorkerRequest:
+    """One size of cluster to prove."""
+
+    arguments: list[str]
+    """Those of Python for the adapter, such as ``["adapter.py"]``."""
+    path: list[str]
+    """The value of `sys.path`."""
+    servers: int
+    options: dict[str, str]
+    step_seconds: float
+    """How long one call of the user's code may take."""
+    result_file: str
+
+
+@dataclass(frozen=True, kw_only=True)
+class WorkerFailure:
+    """The end of a worker before its proof. That says nothing about the Raft."""
+
+    reason: str
+    """Such as ``the prover was killed by SIGSEGV``."""
+    remedy: str
+    stack: tuple[CodeLine, ...] = ()
+    """The running calls of the user's code, the outermost first."""
+    output: str = ""
+    """The whole traceback, or the last that the process has printed."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class WorkerResult:
+    """The result of a worker, which has exactly one of these fields."""
+
+    proof: SizeProof | None = None
+    failure: WorkerFailure | None = None
+    unprovable: str = ""
+    """The reason why the adapter cannot be proved at all, with the remedy."""

@@ -1,0 +1,105 @@
+"""Proves one size of cluster in the user's Python, and writes the result to a file.
+
+`raft_ref.entry.prover` calls `main` in a new process. All that the user's code prints is dropped. A
+thread ends the process if a call of that code does not return, or if raft-ref itself is gone.
+"""
+
+from __future__ import annotations
+
+import faulthandler
+import json
+import os
+import sys
+import threading
+import traceback
+from collections.abc import Iterable, Mapping
+from dataclasses import asdict
+from importlib import import_module
+from pathlib import Path
+from time import monotonic, sleep
+from types import FrameType
+from typing import Any, NoReturn
+
+from model_check.conform.proving.messages import WorkerFailure, WorkerRequest, WorkerResult
+from model_check.proof.adapter.result import CodeLine
+from raft_ref.entry.definitions import is_library
+from raft_ref.support.installation import how_to_add
+
+_WATCH_SECONDS = 0.5
+_finishing = threading.Lock()
+
+
+def main(fields: Mapping[str, Any]) -> NoReturn:
+    """Answer the `WorkerRequest` with these ``fields``, and exit."""
+    request = WorkerRequest(**fields)
+    faulthandler.enable(os.dup(2))  # the stack of a crash is all that the parent reads
+    for descriptor in (1, 2):
+        os.dup2(os.open(os.devnull, os.O_WRONLY), descriptor)
+    threading.Thread(target=_watch, args=(request, os.getppid()), daemon=True).start()
+    _finish(request, _result(request))
+
+
+def _result(request: WorkerRequest) -> WorkerResult:
+    try:
+        import_module("z3")
+        from model_check.proof.adapter.loading import NotAnAdapterServer
+        from model_check.proof.adapter.prove import prove_sizes
+    except ImportError as error:
+        problem = f"the adapter's Python, {sys.executable}, cannot load the prover ({error})"
+        return WorkerResult(unprovable=f"{problem}. Install it there: {how_to_add('proof')}")
+    try:
+        (proof,) = prove_sizes(request.arguments, [request.servers], request.options)
+    except NotAnAdapterServer as error:
+        return WorkerResult(unprovable=f"cannot prove this adapter: {error}. Try raft-ref conform")
+    except BaseException as error:  # the user's code may raise anything
+        failure = WorkerFailure(
+            reason=f"the prover has failed with {type(error).__name__}: {error}",
+            remedy="The adapter starts in plain Python, so this may be a bug of raft-ref. Please "
+            "report it with the details.",
+            stack=_users_lines(traceback.walk_tb(error.__traceback__)),
+            output=traceback.format_exc(),
+        )
+        return WorkerResult(failure=failure)
+    return WorkerResult(proof=proof)
+
+
+def _watch(request: WorkerRequest, parent: int) -> NoReturn:
+    """End the process once its ``parent`` has ended, or one call of the user's code is too long."""
+    running: FrameType | None = None
+    since = monotonic()
+    while os.getppid() == parent:
+        sleep(_WATCH_SECONDS)
+        innermost = sys._current_frames()[threading.main_thread().ident or 0]
+        stack = [*traceback.walk_stack(innermost)][::-1]
+        outermost = next((frame for frame, _ in stack if _is_the_users(frame)), None)
+        if outermost is None or outermost is not running:
+            running, since = outermost, monotonic()
+        elif monotonic() - since >= request.step_seconds:
+            failure = WorkerFailure(
+                reason=f"a call of your code has not returned in {request.step_seconds:g} seconds",
+                remedy="Let each event end, without waiting. If it is only slow, raise the step "
+                "timeout.",
+                stack=_users_lines(stack),
+            )
+            _finish(request, WorkerResult(failure=failure))
+    os._exit(1)
+
+
+def _is_the_users(frame: FrameType) -> bool:
+    file = frame.f_code.co_filename
+    return not file.startswith("<") and not is_library(file)
+
+
+def _users_lines(stack: Iterable[tuple[FrameType, int]]) -> tuple[CodeLine, ...]:
+    return tuple(
+        CodeLine(frame.f_code.co_filename, number or 0, frame.f_code.co_name)
+        for frame, number in stack
+        if _is_the_users(frame)
+    )
+
+
+def _finish(request: WorkerRequest, result: WorkerResult) -> NoReturn:
+    """Write ``result``, and exit without waiting for the user's threads and exit handlers."""
+    with _finishing:
+        Path(request.result_file).write_text(json.dumps(asdict(result), default=repr), "ascii")
+        os._exit(0)
