@@ -6,6 +6,7 @@ so this changes the process for good.
 
 from __future__ import annotations
 
+import builtins
 import os
 import sys
 from collections.abc import Callable, Mapping, Sequence
@@ -119,6 +120,7 @@ def _run_main(arguments: Sequence[str]) -> None:
         file, rest = os.path.abspath(arguments[0]), arguments[1:]
         sys.path.insert(0, os.path.dirname(file))
     main.__file__ = file
+    vars(main)["__builtins__"] = builtins  # beside a user's `spec`, this module has a copy
     sys.argv[:] = [file, *rest]
     sys.modules["__main__"] = main
     exec(rewritten_code(file), vars(main))  # noqa: S102 - the command that the user has named

@@ -45,6 +45,7 @@ def rewrite_imports() -> None:
     sys.dont_write_bytecode = True
     models = ModuleType(f"{__package__}.python_models")
     models.__file__ = _MODELS
+    vars(models)["__builtins__"] = builtins  # beside a user's `spec`, this module has a copy
     sys.modules[models.__name__] = models
     RUN.own_files.add(_MODELS)
     exec(rewritten_code(_MODELS), vars(models))  # noqa: S102 - a file of this package
