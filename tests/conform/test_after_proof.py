@@ -51,6 +51,13 @@ def test_a_refused_line_gives_its_constants(source):
     assert aim.commands == ("flush",)
 
 
+def test_after_a_refusal_elsewhere_the_comparisons_of_all_sources_count(source):
+    proof = SizeProof("", 3, refusals=(Refusal("", "", None),))
+    aim = aim_of(proof, constants_of(proof, [source]), share=1)
+    assert {AimedSize("term", 127), AimedSize("heartbeats", 500)} <= {*likeliest(aim, 4)}
+    assert aim.commands == ("flush",)
+
+
 def test_a_threshold_counts_although_the_example_is_small(source):
     line = CodeLine(source, 5, "store")
     proof = SizeProof(

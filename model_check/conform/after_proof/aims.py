@@ -29,6 +29,8 @@ BATCH_SHARE = 2.0
 EXAMPLE_SHARE = 8.0
 """The shares of the runs without a large size, of those with the Raft's own batch size, and of
 those at a number of an example. That of any other constant is its weight."""
+MOST_MINOR_SHARE = 6.0
+"""The limit on the sum of all shares below `BATCH_SHARE`."""
 UNLIKELY = 0.05
 """The factor for a quantity that the line of a constant does not suggest."""
 NEAR = 2
@@ -78,10 +80,16 @@ def aim_of(proof: SizeProof, constants: Sequence[CodeConstant], share: float) ->
     for constant in constants:
         for quantity, factor in quantities_of(constant).items():
             size = AimedSize(quantity, int(constant.value))
+            if size.value > LARGEST[quantity]:
+                continue
             # A full batch takes paths that no smaller run does, whatever line is at fault.
             is_limit = quantity == "batch" and _LIMIT_OF_BATCH.search(constant.context)
             weight = max(constant.weight, BATCH_SHARE) if is_limit else constant.weight
             sizes[size] = max(sizes[size], factor * weight)
+    # A large Raft has hundreds of numbers, which must not take the time of the likelier runs.
+    minor = {size: weight for size, weight in sizes.items() if weight < BATCH_SHARE}
+    scale = MOST_MINOR_SHARE / max(sum(minor.values()), MOST_MINOR_SHARE)
+    sizes.update({size: scale * weight for size, weight in minor.items()})
     numbers = {size.value for size in sizes}
     for quantity, number in dict.fromkeys(size for it in examples for size in _sizes_in(it)):
         near = (it for it in sorted(numbers) if abs(it - number) <= NEAR)

@@ -10,8 +10,10 @@ from __future__ import annotations
 import ast
 import linecache
 import operator
+import re
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import suppress
+from functools import cache
 from pathlib import Path
 from typing import NamedTuple
 
@@ -23,10 +25,15 @@ DECISIVE = 3.0
 RELATED = 1.0
 """The weight of one in any other comparison, or elsewhere on such a path."""
 UNRELATED = 0.2
-"""The weight of one anywhere else in the same files."""
+"""The weight of one anywhere else."""
 LEAST_NUMBER = 4
 """Ordinary runs reach all smaller sizes."""
 LARGEST_EXPONENT = 64
+_DECIDES = re.compile(r"[<>%&]|[=!]=|\b(?:min|max)\(")
+_TESTS_COMMAND = re.compile(
+    r"(?i)(?:command|cmd|data|payload)\W*(?:[=!]=|in\b|(?:starts|ends)with)"
+)
+"""Patterns for the lines whose numbers and texts the proof would have named, but for a refusal."""
 _OPERATORS: Mapping[type, Callable[[int, int], int]] = {
     ast.Add: operator.add,
     ast.Sub: operator.sub,
@@ -46,8 +53,9 @@ class CodeConstant(NamedTuple):
     weight: float
 
 
-def constants_of(proof: SizeProof) -> list[CodeConstant]:
-    """Return the constants that may explain why ``proof`` does not hold, the weightiest first."""
+def constants_of(proof: SizeProof, sources: Iterable[str] = ()) -> list[CodeConstant]:
+    """Return the constants that may explain why ``proof`` does not hold, the weightiest first. They
+    come from the files that it names, and from the further ``sources``."""
     on_paths = {line for goal in proof.failed for line in goal.path}
     refused = {refusal.line for refusal in proof.refusals if refusal.line}
     weights = {_place(line): RELATED for line in on_paths}
@@ -62,11 +70,15 @@ def constants_of(proof: SizeProof) -> list[CodeConstant]:
         for threshold in proof.thresholds
     ]
     lines = *on_paths, *refused, *(threshold.line for threshold in proof.thresholds)
-    for value, line in _written_constants({line.file for line in lines}):
-        weight = weights.get(_place(line), UNRELATED)
+    for value, line in _written_constants({*sources, *(line.file for line in lines)}):
+        text = _text_of(line)
+        is_text = isinstance(value, str)
+        decision = _TESTS_COMMAND if is_text else _DECIDES
+        is_unseen = bool(proof.refusals and decision.search(text))
+        weight = weights.get(_place(line), RELATED if is_unseen else UNRELATED)
         # Most texts are keys and names of roles.
-        if isinstance(value, int) or weight == DECISIVE or value in proof.commands:
-            found.append(CodeConstant(value, line, _text_of(line), weight))
+        if not is_text or is_unseen or weight == DECISIVE or value in proof.commands:
+            found.append(CodeConstant(value, line, text, weight))
     distinct: dict[object, CodeConstant] = {}
     for constant in sorted(found, key=lambda constant: -constant.weight):
         if isinstance(constant.value, str) or constant.value >= LEAST_NUMBER:
@@ -84,8 +96,9 @@ def _text_of(line: CodeLine) -> str:
 
 def _written_constants(files: Iterable[str]) -> Iterator[tuple[int | str, CodeLine]]:
     """Yield the literals and the named constants in the functions of ``files``."""
+    by_folder = cache(_named_constants)
     for file in sorted(files):
-        named = _named_constants(Path(file).parent)
+        named = by_folder(Path(file).parent)
         for function, tree in python_functions(file, "".join(linecache.getlines(file))):
             for value, number in _values_in(tree, named):
                 yield value, CodeLine(file, number, function.name)

@@ -11,6 +11,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack, closing
 from dataclasses import replace
 
+from model_check.building.errors import TargetError
 from model_check.building.session import BuildSession
 from model_check.building.target import target_of
 from model_check.conform.after_proof.aims import aim_of
@@ -30,6 +31,7 @@ from model_check.simulator.run import Run
 from model_check.simulator.shorten import shortened_within
 from model_check.stepped.confirming.fallbacks import clear
 from model_check.stepped.confirming.result import ReplayResult
+from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.servers.confirmation import confirmed
@@ -73,7 +75,8 @@ def runs_for_failed_goals(
     }
     if not failed:
         return None
-    constants = {servers: constants_of(proof) for servers, proof in failed.items()}
+    sources = _source_files(setup.adapter, session)
+    constants = {servers: constants_of(proof, sources) for servers, proof in failed.items()}
     search = _RunSearch(failed, constants, deadline, seconds, seed)
     choice = FallbackChoice(setup.profile, with_conditional(fallbacks_for(limit or _limit(setup))))
     try:
@@ -92,6 +95,15 @@ def runs_for_failed_goals(
     with observer.status("locating the finding in the source"):
         locations = _locations(result, failed[servers], constants[servers], session)
         return with_locations(outcome, locations, deadline)
+
+
+def _source_files(adapter: Adapter, session: BuildSession) -> list[str]:
+    """Return the files of the Raft and its adapter, as far as they are known."""
+    try:
+        build = target_of(adapter).probed_for_locating(adapter, session)
+    except (TargetError, AdapterFailed, OSError):  # the search or the locating says why
+        return []
+    return [str((build.root / name).resolve()) for name in build.table.sources]
 
 
 def _limit(setup: AdapterSetup) -> Profile | None:
