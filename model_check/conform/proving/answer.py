@@ -140,7 +140,7 @@ def _partial_caveats(outcome: ProofOutcome) -> Iterator[Row]:
         yield "holds", f"with {_servers(outcome.proved_sizes)}{without}"
     ended = {*outcome.failures, *(proof.servers for proof in outcome.proofs)}
     if left := [size for size in outcome.sizes if size not in ended]:
-        yield "not tried", f"the proof for {_servers(left)}"
+        yield "not done", f"the proof for {_servers(left)}"
 
 
 def _size_caveat(outcome: ProofOutcome) -> Row:

@@ -32,11 +32,18 @@ _finishing = threading.Lock()
 def main(fields: Mapping[str, Any]) -> NoReturn:
     """Answer the `WorkerRequest` with these ``fields``, and exit."""
     request = WorkerRequest(**fields)
-    faulthandler.enable(os.dup(2))  # the stack of a crash is all that the parent reads
+    # The parent reads this stream only for the stack of a crash.
+    crash_log = open(os.dup(2), "w", encoding="utf-8", errors="backslashreplace")  # noqa: SIM115
+    faulthandler.enable(crash_log)
     for descriptor in (1, 2):
         os.dup2(os.open(os.devnull, os.O_WRONLY), descriptor)
     threading.Thread(target=_watch, args=(request, os.getppid()), daemon=True).start()
-    _finish(request, _result(request))
+    try:
+        _finish(request, _result(request))
+    finally:  # `_finish` never returns
+        traceback.print_exc(file=crash_log)
+        crash_log.flush()
+        os._exit(1)
 
 
 def _result(request: WorkerRequest) -> WorkerResult:
