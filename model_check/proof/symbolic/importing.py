@@ -22,6 +22,8 @@ from model_check.proof.symbolic.rewriting import rewritten_module
 
 _NEVER_IN_A_STEP = ("model_check", "spec", "pytest", "_pytest", "pluggy", "hypothesis", "z3")
 """Large packages that a file with an adapter may import, such as a file of tests."""
+_STANDARD_LIBRARY = sysconfig.get_path("stdlib")
+"""Found here, since that call may import, which must not happen inside an import."""
 _MODELS = os.path.join(os.path.dirname(__file__), "python_models.py")
 
 
@@ -34,7 +36,7 @@ def rewritten_code(file: str) -> CodeType:
 
 
 def _is_rewritten(name: str, file: str) -> bool:
-    is_standard = file.startswith(sysconfig.get_path("stdlib")) and "-packages" not in file
+    is_standard = file.startswith(_STANDARD_LIBRARY) and "-packages" not in file
     return not is_standard and name.partition(".")[0] not in _NEVER_IN_A_STEP
 
 
