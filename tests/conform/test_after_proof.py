@@ -64,10 +64,11 @@ def test_a_threshold_counts_although_the_example_is_small(source):
         "",
         3,
         failed=(failed_goal("COMMIT-QUORUM", line, current_term=1),),
-        thresholds=(Threshold(500, ("node.beats",), line), Threshold(10**6, ("node.term",), line)),
+        thresholds=(Threshold(499, ("node.beats",), line), Threshold(10**6, ("node.term",), line)),
     )
     aim = aim_for(proof)
     assert AimedSize("heartbeats", 500) in likeliest(aim, 2)
+    assert AimedSize("heartbeats", 499) not in aim.sizes
     assert max(size.value for size in aim.sizes) < 10**6
 
 
@@ -123,7 +124,7 @@ def test_a_suspect_counts_only_if_the_run_executes_it(tmp_path):
     (cause,) = outcome_for(command, *proofs).causes
     lines = [place.line for place in cause.location.functions]
     assert len(cause.worst.run.initial) == 5
-    assert executed.number in lines[:3]
+    assert executed.number in lines
     assert unused.number not in lines
 
 

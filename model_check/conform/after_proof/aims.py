@@ -17,6 +17,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from model_check.conform.after_proof.constants import (
     DECISIVE,
     LEAST_NUMBER,
+    NEAR,
     UNRELATED,
     CodeConstant,
 )
@@ -33,8 +34,6 @@ MOST_MINOR_SHARE = 6.0
 """The limit on the sum of all shares below `BATCH_SHARE`."""
 UNLIKELY = 0.05
 """The factor for a quantity that the line of a constant does not suggest."""
-NEAR = 2
-"""The distance up to which a number of an example is taken to be due to a constant."""
 LARGEST: Mapping[Quantity, int] = {
     "term": 20_000,
     "index": 2_100,

@@ -18,7 +18,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from model_check.building.source_code import python_functions
-from model_check.proof.adapter.result import CodeLine, SizeProof
+from model_check.proof.adapter.result import CodeLine, SizeProof, Threshold
 
 DECISIVE = 3.0
 """The weight of a constant in a refused line, or in a comparison on the path of a failed goal."""
@@ -28,6 +28,8 @@ UNRELATED = 0.2
 """The weight of one anywhere else."""
 LEAST_NUMBER = 4
 """Ordinary runs reach all smaller sizes."""
+NEAR = 2
+"""The distance up to which a number of the proof is taken to be due to a constant."""
 LARGEST_EXPONENT = 64
 _DECIDES = re.compile(r"[<>%&]|[=!]=|\b(?:min|max)\(")
 _TESTS_COMMAND = re.compile(
@@ -60,17 +62,18 @@ def constants_of(proof: SizeProof, sources: Iterable[str] = ()) -> list[CodeCons
     refused = {refusal.line for refusal in proof.refusals if refusal.line}
     weights = {_place(line): RELATED for line in on_paths}
     weights |= {_place(line): DECISIVE for line in refused}
+    lines = *on_paths, *refused, *(threshold.line for threshold in proof.thresholds)
+    written = [*_written_constants({*sources, *(line.file for line in lines)})]
     found = [
         CodeConstant(
-            threshold.value,
+            _as_written(threshold, written),
             threshold.line,
             " ".join([*threshold.fields, _text_of(threshold.line)]),
             DECISIVE if _place(threshold.line) in weights else RELATED,
         )
         for threshold in proof.thresholds
     ]
-    lines = *on_paths, *refused, *(threshold.line for threshold in proof.thresholds)
-    for value, line in _written_constants({*sources, *(line.file for line in lines)}):
+    for value, line in written:
         text = _text_of(line)
         is_text = isinstance(value, str)
         decision = _TESTS_COMMAND if is_text else _DECIDES
@@ -84,6 +87,17 @@ def constants_of(proof: SizeProof, sources: Iterable[str] = ()) -> list[CodeCons
         if isinstance(constant.value, str) or constant.value >= LEAST_NUMBER:
             distinct.setdefault((constant.value, _place(constant.line)), constant)
     return [*distinct.values()]
+
+
+def _as_written(threshold: Threshold, written: Iterable[tuple[int | str, CodeLine]]) -> int:
+    """Return the number of the source that ``threshold`` stands for. The proof simplifies its
+    comparisons, so a batch of 16 may give it 14, 15 and 16."""
+    numbers = (
+        value
+        for value, line in written
+        if isinstance(value, int) and _place(line) == _place(threshold.line)
+    )
+    return next((it for it in numbers if abs(it - threshold.value) <= NEAR), threshold.value)
 
 
 def _place(line: CodeLine) -> tuple[str, int]:

@@ -44,8 +44,8 @@ long run is not shortened completely."""
 NEEDED_SCORE = 2.5
 """The score of a line with a needed constant."""
 STATEMENT_SCORE = 1.0
-SUSPECT_SCORE = 0.4
-FUNCTION_SCORE = 0.3
+SUSPECT_SCORE = 0.25
+FUNCTION_SCORE = 0.1
 """The scores of the first place of each ranking. The second gets half, and so on."""
 
 
