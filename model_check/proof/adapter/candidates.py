@@ -9,11 +9,11 @@ the next weaker one, or dropped. Those that are left hold in every reachable sta
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
-from functools import cached_property
+from functools import cache, cached_property
 from itertools import combinations, permutations
 from typing import NamedTuple
 
-from model_check.proof.adapter.goals import Evidence
+from model_check.proof.adapter.goals import ANY_POSITION, Evidence
 from model_check.proof.adapter.shapes import Leaf, Shape, Table
 from model_check.proof.adapter.views import ServerView
 from model_check.proof.interpreter.terms import (
@@ -42,11 +42,15 @@ class Candidate(NamedTuple):
     defines: tuple[SymFunction, Sym] | None = None
     """A field of a message by the names of Figure 2, and the part of the payload that it equals."""
 
-    def at(self, position: Sym) -> Sym:
-        """The formula; if it is about a list, for one position."""
-        if self.length is None:
-            return self.formula
-        return at(within(POSITION, self.length).implies(self.formula), position)
+    @property
+    def anywhere(self) -> Sym:
+        """The formula as a goal; if it is about a list, for any one position."""
+        return self.formula if self.length is None else _anywhere(self.formula, self.length)
+
+
+@cache
+def _anywhere(formula: Sym, length: Sym) -> Sym:
+    return at(within(POSITION, length).implies(formula), ANY_POSITION)
 
 
 Chain = list[Candidate]

@@ -10,11 +10,13 @@ from functools import cache
 from pathlib import Path as FilePath
 
 from model_check.proof.adapter.examples import example_step, in_words, least_example
+from model_check.proof.adapter.goals import FIRST_REMOVED
 from model_check.proof.adapter.induction import ROUNDS, Induction, Successor, Transition
 from model_check.proof.adapter.result import CodeLine, FailedGoal, Refusal, Threshold
 from model_check.proof.interpreter.terms import Sym, conjunction
 from model_check.proof.symbolic.execution import RUN, Place, Refused, note_traceback
 from model_check.proof.symbolic.formulas import unknowns_in
+from model_check.proof.symbolic.instances import has_quantifier
 from model_check.proof.symbolic.solver import TooLarge
 
 MOST_ROUNDS = 4
@@ -55,6 +57,14 @@ def error_text(error: BaseException) -> str:
     return f"{type(error).__name__}: {error}".removesuffix(": ")
 
 
+def _against(successor: Successor, goal: Sym) -> tuple[Sym, ...]:
+    """The formulas that hold where a goal fails."""
+    assert successor.goals is not None
+    definitions = successor.goals.definitions
+    is_needed = any(each.name.startswith(FIRST_REMOVED) for each in unknowns_in(goal))
+    return *successor.conditions, ~goal, *[definitions] * is_needed
+
+
 class Failures:
     """The goals that fail, once the invariants are inductive."""
 
@@ -73,7 +83,7 @@ class Failures:
         assumed = self._induction.assumed(transition.case.node, transition.case.shape)
         solver = self._induction.solver
         given = [*formulas]
-        if not solver.is_possible(assumed, given, ROUNDS):
+        if not all(solver.is_possible(assumed, given, each) for each in (1, ROUNDS)):
             return False
         rounds = range(ROUNDS + 1, MOST_ROUNDS + 1)
         return bool(solver.example(assumed, given)) or all(
@@ -100,20 +110,22 @@ class Failures:
             return
         goals = successor.goals.goals
         self.goals += len(goals)
-        given = (*successor.conditions, successor.goals.definitions)
         assumed = self._induction.assumed(transition.case.node, transition.case.shape)
-        key = assumed, frozenset(given), successor.goals
+        key = assumed, frozenset(successor.conditions), successor.goals
         if key not in self._broken:
-            self._broken[key] = []
-            if self._induction.solver.is_possible(
-                assumed, [*given, ~conjunction(goals.values())], ROUNDS
-            ):
-                broken = (
-                    rule for rule in goals if self._is_possible(transition, (*given, ~goals[rule]))
-                )
-                self._broken[key] = [*broken]
+            # Goals without quantifiers are asked together, since they bring no instances.
+            simple = {rule: it for rule, it in goals.items() if not has_quantifier(it)}
+            are_proved = not self._induction.solver.is_possible(
+                assumed, [*successor.conditions, ~conjunction(simple.values())]
+            )
+            self._broken[key] = [
+                rule
+                for rule, goal in goals.items()
+                if not (are_proved and rule in simple)
+                and self._is_possible(transition, _against(successor, goal))
+            ]
         for rule in self._broken[key]:
-            self._failing.setdefault(rule, []).append((transition, (*given, ~goals[rule])))
+            self._failing.setdefault(rule, []).append((transition, _against(successor, goals[rule])))
 
     def failed_goals(self) -> Iterator[FailedGoal]:
         """Each rule that fails, and each line that raises, with an example of its shortest path."""

@@ -48,6 +48,8 @@ from spec.proof.state import PRE
 from spec.proof.step import ANY_STEP, SymbolicServer
 from spec.proof.vocabulary import ASSUMPTIONS, SCALARS
 
+FIRST_REMOVED = "the first index removed"
+"""The beginning of the names of the constants that `StepGoals.definitions` defines."""
 APPLY_ORDER = "APPLY-ORDER"
 LEADER = term_of(int(vocabulary.LEADER.head))
 ANY_POSITION = unknown("any position")()
@@ -219,7 +221,7 @@ def _translation(step: StepView, number: int = 0) -> StepTranslation:
         after.base,
         after.base_term,
     )
-    first_removed = before.last + 1 if is_kept else unknown(f"the first index removed {number}")()
+    first_removed = before.last + 1 if is_kept else unknown(f"{FIRST_REMOVED} {number}")()
     values = {
         ANY_STEP.server: ZERO,
         event.is_timeout: term_of(step.event == "timeout"),

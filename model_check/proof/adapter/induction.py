@@ -10,16 +10,16 @@ that its sender sends. Besides, it has the facts that `spec.proof.received` prov
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import Counter
 from collections.abc import Hashable, Iterator, Mapping
 from dataclasses import dataclass, field
 from itertools import product
+from math import isqrt
 
 from model_check.proof.adapter import cases
-from model_check.proof.adapter.candidates import Invariant, message_invariant, state_invariant
+from model_check.proof.adapter.candidates import Candidate, Invariant, message_invariant, state_invariant
 from model_check.proof.adapter.cases import Arrival, Case, Shown
 from model_check.proof.adapter.goals import (
-    ANY_POSITION,
     StepGoals,
     StepView,
     evidence_for,
@@ -43,8 +43,8 @@ ROUNDS = 2
 """The rounds of instances for a question on an invariant."""
 MOST_SHAPES = 80
 """For one server."""
-SAMPLES = 60
-"""The states or messages of the random runs that each invariant is tried on."""
+SAMPLING = 6
+"""Of n states in one role, or messages of one kind, the square root of so many n are tried."""
 
 
 @dataclass(slots=True)
@@ -91,6 +91,8 @@ class Induction:
         self._shown: dict[tuple[int, Shape, Sym], Shown] = {}
         self._kept: set[Hashable] = set()
         """The questions on invariants that are settled."""
+        self._given: dict[Sym, frozenset[Sym]] = {}
+        """By the formula of an invariant: its candidates, as goals."""
         self._general: dict[tuple[int, str, Description], list[Generalised]] = {}
         self.shapes: dict[int, dict[Shape, None]] = {}
         self._arrivals: dict[int, dict[Arrival, None]] = {}
@@ -157,7 +159,14 @@ class Induction:
     def _show(self, node: int, shape: Shape, basics: Sym) -> Shown:
         key = node, shape, basics
         if key not in self._shown:
-            self._shown[key] = cases.shown(self.names, node, shape, shape.domain & basics)
+            shown = cases.shown(self.names, node, shape, shape.domain & basics)
+            self._shown[key] = shown
+            # Each role needs an invariant of its own, and so a shape of its own.
+            of_role = unknowns_in(shown.view.role) if shown.view else ()
+            version = self._layout.version
+            self._layout.keep_known(it.field for it in shape.leaves if it.term.data in of_role)
+            if self._layout.version != version:
+                raise _LayoutChanged
         return self._shown[key]
 
     def shown(self, node: int, shape: Shape) -> Shown:
@@ -166,20 +175,26 @@ class Induction:
 
     def assumed(self, node: int, shape: Shape) -> Sym:
         """All that is known of the states of a shape."""
-        return shape.domain & self.invariant(shape, node).formula
+        invariant = self.invariant(shape, node)
+        assumed = shape.domain & invariant.formula
+        if assumed not in self._given:
+            self._given[assumed] = frozenset(each.anywhere for each in invariant.candidates)
+        return assumed
 
     def _try_samples(self) -> None:
         """Drop the candidates that the random runs break. Each would cost the solver a question."""
-        seen: dict[Hashable, list[tuple[Generalised, int | None]]] = defaultdict(list)
-        for node, _, result in self._samples[::2]:
-            for each in self._generalised("self", result.server, node, node):
-                seen[each.shape.signature].append((each, node))
+        seen: Counter[Hashable] = Counter()
+        for node, role, result in self._samples:
+            values = [("self", result.server, node, role)]
             for sent in result.sent[:1]:
-                for each in self._of_message(node, sent):
-                    seen[each.shape.signature].append((each, None))
-        for found in seen.values():
-            for each, node in found[:: 1 + len(found) // SAMPLES]:
-                _weaken_by_sample(self.invariant(each.shape, node), each)
+                if sent.destination in self.shapes:
+                    values.append((_name_of(sent), sent.description, sent.destination, None))
+            for name, value, holder, own_role in values:
+                seen[name, own_role] += 1
+                # Ever fewer samples of a kind are tried, since they have ever less to show.
+                if isqrt(seen[name, own_role] * SAMPLING) > isqrt((seen[name, own_role] - 1) * SAMPLING):
+                    for each in generalised(self._layout, name, value, holder):
+                        _weaken_by_sample(self.invariant(each.shape, holder if own_role else None), each)
 
     def _of_message(self, node: int, sent: SentMessage) -> list[Generalised]:
         if sent.destination not in self.shapes:  # it is checked, but never delivered
@@ -250,7 +265,7 @@ class Induction:
         message, of_event = self._received(case, before)
         for path in self._paths[case, basics]:
             conditions = (*of_event, before.facts, *path.conditions)
-            if id(path) in self._possible or self.solver.is_possible(assumed, conditions, ROUNDS):
+            if id(path) in self._possible or self.solver.is_possible(assumed, conditions):
                 self._possible.add(id(path))
                 transition = Transition(case, path, conditions, message)
                 self.transitions.append(transition)
@@ -336,18 +351,37 @@ class Induction:
         question = id(invariant), assumed, frozenset(conditions), frozenset(binding.items())
         if question in self._kept:
             return
-        changed = {name: it for name, it in binding.items() if it.data is not name or it.args}
-        bound = Replacer({name: replacement(it) for name, it in changed.items()})
-        while True:
-            open_goals = {each: bound(each.at(ANY_POSITION)) for each in invariant.candidates}
-            open_goals = {each: goal for each, goal in open_goals.items() if goal is not TRUE}
-            goals = [*open_goals.values()]
-            answer = self.solver.check(assumed, [*conditions, ~conjunction(goals)], ROUNDS)
-            if answer == "unsat":
-                break
-            holds = self.solver.values(goals) if answer == "sat" else [False] * len(goals)
-            invariant.weaken({each for each, it in zip(open_goals, holds, strict=True) if not it})
+        bound = Replacer({name: replacement(it) for name, it in binding.items()})
+
+        def open_goals(of_lists: bool) -> dict[Candidate, Sym]:
+            """The candidates after the step, but for those that it has left as they were."""
+            own = (each for each in invariant.candidates if (each.length is not None) == of_lists)
+            goals = ((each, bound(each.anywhere)) for each in own)
+            return {each: it for each, it in goals if it is not TRUE and it not in given}
+
+        given = self._given.get(assumed, frozenset())
+        # A goal about a list brings many instances, which the other goals are better without.
+        for of_lists in (False, True):
+            while goals := open_goals(of_lists):
+                answer = self._check(assumed, [*conditions, ~conjunction(goals.values())])
+                if answer == "unsat":
+                    break
+                if answer == "unknown":
+                    answers = {it: self._check(assumed, [*conditions, ~goals[it]]) for it in goals}
+                    invariant.weaken({it for it in goals if answers[it] != "unsat"})
+                    given |= {goals[it] for it in goals if answers[it] == "unsat"}
+                    continue
+                # The same model may also refute the weaker candidates that take their place.
+                while broken := {it for it, holds in zip(goals, self.solver.values([*goals.values()]), strict=True) if not holds}:
+                    invariant.weaken(broken)
+                    goals = open_goals(of_lists)
         self._kept.add(question)
+
+    def _check(self, assumed: Sym, formulas: list[Sym]) -> str:
+        """The solver's answer with `ROUNDS` of instances. Fewer mostly suffice for ``unsat``."""
+        if self.solver.check(assumed, formulas, 1) == "unsat":
+            return "unsat"
+        return self.solver.check(assumed, formulas, ROUNDS)
 
 
 def _name_of(sent: SentMessage) -> str:

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict, deque
-from collections.abc import Hashable, Iterator
+from collections.abc import Hashable, Iterable, Iterator
 from dataclasses import dataclass, field, replace
 from enum import Enum, auto
 
@@ -32,6 +32,7 @@ from model_check.proof.symbolic.descriptions import (
     is_option,
     kind_of,
     merged_rows,
+    with_codes,
     with_terms,
 )
 from model_check.proof.symbolic.formulas import POSITION
@@ -80,6 +81,8 @@ class Field:
     is_sorted: bool = True
     forms: Rows = NO_ROWS
     """The structures of a list's elements, with 0 for each term."""
+    elements: set[Description] = field(default_factory=set)
+    """Those that `forms` has been learnt from."""
     can_be_rows: bool = True
     example: Description | None = None
     role: Role = Role.KNOWN
@@ -137,7 +140,9 @@ def _skeleton(value: Description) -> Description:
     if isinstance(value, Compound):
         return replace(value, parts=tuple(map(_skeleton, value.parts)))
     if isinstance(value, OneOf) and (value.may_be_text or len(value.options) > _MOST_CONSTANTS):
-        return OneOf(ZERO, tuple(it for it in value.options if it[0] < 0), may_be_text=True)
+        # The command of a dummy or a no-op may be None, wherever entries are copied to.
+        others = (option for code, option in value.options if code < 0)
+        return OneOf(ZERO, with_codes([Constant(None), *others]), may_be_text=True)
     return with_terms(value, lambda _: ZERO)
 
 
@@ -169,7 +174,6 @@ class Layout:
         self.version = 0
         """It rises whenever a field gets another role, or more values for its unknown."""
         self._is_settled = False
-        self._changed: dict[str, tuple[object, ...]] = {}
 
     def field_of(self, name: str, value: Description) -> Field:
         """The field for a value. A container has another one than a constant in the same place."""
@@ -194,12 +198,21 @@ class Layout:
             for own, before in touched.values():
                 self._settle(own)
                 self.version += _signature(own) != before
+                if _signature(own) != before: __import__('os').environ.get('DBG') and print('WIDEN',[k for k,v in self.fields.items() if v is own],str(before)[:150],str(_signature(own))[:150],file=__import__('sys').stderr)
 
     def settle(self) -> None:
         """End the random runs, and give each field its role."""
         self._is_settled = True
         for own in self.fields.values():
             self._settle(own)
+
+    def keep_known(self, names: Iterable[str]) -> None:
+        """Make no unknowns of some fields that hold flags."""
+        for own in map(self.fields.__getitem__, names):
+            if own.role is Role.CHOICE:
+                own.forced.add(Role.KNOWN)
+                own.role = Role.KNOWN
+                self.version += 1
 
     def _learn(self, name: str, value: Description, sighting: _Sighting) -> None:
         if isinstance(value, Reference):
@@ -245,20 +258,21 @@ class Layout:
             self._learn_rows(own, value, sighting)
         elif not (_is_dict(value) or value.kind in (set, frozenset)):
             return
-        nodes = [self.names.node_of(each) for each in members]
+        nodes = [self.names.node_of(each) for each in members if own.holds_only_servers]
         own.holds_only_servers &= None not in nodes and len({*nodes}) == len(nodes)
         own.holds_only_servers &= value.kind in (list, dict, set, frozenset)
         own.holds_only_servers &= all(_is_leaf(each) for each in value.parts)
-        own.is_sorted &= own.holds_only_servers and members == sorted(members)  # type: ignore[type-var]
+        own.is_sorted &= own.holds_only_servers and is_list(value) and members == sorted(members)  # type: ignore[type-var]
         is_by_length = is_list(value) and not own.holds_only_servers
         own.by_owner[sighting.owner].add(len(members) if is_by_length else (*members,))
-        if not self._is_settled and (own.example is None or len(members) == 1):
+        if not self._is_settled and own.example is None:
             own.example = resolved(value, sighting.root)
 
     def _learn_rows(self, own: Field, value: Compound, sighting: _Sighting) -> None:
-        # The first and the last elements of a known list show all forms but rare ones.
-        parts = value.parts if self._is_settled else (*value.parts[:2], *value.parts[2:][-1:])
-        for part in parts:
+        for part in value.parts:
+            if part in own.elements:
+                continue
+            own.elements.add(part)
             own.forced.update([Role.ROWS] * isinstance(part, Rows))
             for form in part.forms if isinstance(part, Rows) else [resolved(part, sighting.root)]:
                 own.can_be_rows &= _is_flat(form)
@@ -301,13 +315,7 @@ class Layout:
             return Role.OPAQUE
         if int in own.kinds:
             return Role.INTEGER
-        # A flag that has to do with the role may be needed for the invariant of that role.
-        roles = {frozenset(each) for each in own.values.values() if each}
-        return (
-            Role.CHOICE
-            if len(roles) == 1 and None not in own.values[Constant(values[0])]
-            else Role.KNOWN
-        )
+        return Role.KNOWN if Role.KNOWN in own.forced else Role.CHOICE
 
 
 @dataclass(frozen=True, slots=True)

@@ -18,8 +18,8 @@ from model_check.proof.symbolic.descriptions import Description
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.heap import built
 
-RUNS = 8
-STEPS_OF_A_SERVER = 45
+RUNS = 6
+STEPS_OF_A_SERVER = 40
 
 
 class Sample(NamedTuple):

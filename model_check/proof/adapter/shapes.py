@@ -59,6 +59,8 @@ class Leaf(NamedTuple):
     """Whether the dict that it is a value of has its key."""
     options: tuple[tuple[int, Constant], ...] | None = None
     """Those of a choice."""
+    field: str = ""
+    """The name of a choice's field in the layout."""
 
 
 class Table(NamedTuple):
@@ -257,7 +259,7 @@ class _Generaliser:
             term = one_of.code
         shape = OneOf(self._unknown(place, term, " "), options, own.role is Role.TEXT)
         self._domain.append(shape.domain)
-        self._leaves.append(Leaf(shape.code, place.rank, place.is_there, options))
+        self._leaves.append(Leaf(shape.code, place.rank, place.is_there, options, place.field))
         return shape
 
     def _of_subset(self, value: Compound | Subset, own: Field, place: _Place) -> Subset:

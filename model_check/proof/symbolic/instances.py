@@ -60,6 +60,12 @@ def parts_of(term: Sym) -> Parts:
     return Parts(applications | {term} if is_application else applications, asserted, denied)
 
 
+def has_quantifier(formula: Sym) -> bool:
+    """Whether a closed formula has a quantifier."""
+    parts = parts_of(formula)
+    return bool(parts.asserted or parts.denied)
+
+
 @cache
 def instance(quantifier: Sym, value: Sym) -> Sym:
     """The body of a quantifier, for one value of its variable."""
