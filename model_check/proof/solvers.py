@@ -185,10 +185,20 @@ class IncrementalZ3:
         together = z3.Z3_mk_and(self._context, len(formulas), (z3.Ast * len(formulas))(*formulas))
         z3.Z3_solver_assert(self._context, self._solver.solver, together)
 
-    def check(self) -> str:
-        """``sat``, ``unsat`` or ``unknown``."""
-        answer = self._z3.Z3_solver_check(self._context, self._solver.solver)
+    def check(self, assumptions: Sequence[Any] = ()) -> str:
+        """``sat``, ``unsat`` or ``unknown``, with some of `terms` assumed for this question."""
+        z3 = self._z3
+        given = (z3.Ast * len(assumptions))(*assumptions)
+        solver = self._solver.solver
+        answer = z3.Z3_solver_check_assumptions(self._context, solver, len(given), given)
         return {1: "sat", -1: "unsat"}.get(answer, "unknown")
+
+    def core(self) -> list[str]:
+        """The quoted names of the constants among the assumptions that ``unsat`` has needed."""
+        core = self._solver.unsat_core()
+        names: list[str] = core.sexpr().split("|")[1::2]
+        assert len(names) == len(core)
+        return names
 
     def values(self, terms: Sequence[Any]) -> list[int]:
         """The values of some of `terms` after ``sat``; 1 and 0 for true and false."""

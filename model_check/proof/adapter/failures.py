@@ -13,7 +13,7 @@ from model_check.proof.adapter.examples import example_step, in_words, least_exa
 from model_check.proof.adapter.goals import FIRST_REMOVED
 from model_check.proof.adapter.induction import ROUNDS, Induction, Successor, Transition
 from model_check.proof.adapter.result import CodeLine, FailedGoal, Refusal, Threshold
-from model_check.proof.interpreter.terms import Sym, conjunction
+from model_check.proof.interpreter.terms import FALSE, Sym
 from model_check.proof.symbolic.execution import RUN, Place, Refused, note_traceback
 from model_check.proof.symbolic.formulas import unknowns_in
 from model_check.proof.symbolic.instances import has_quantifier
@@ -57,12 +57,12 @@ def error_text(error: BaseException) -> str:
     return f"{type(error).__name__}: {error}".removesuffix(": ")
 
 
-def _against(successor: Successor, goal: Sym) -> tuple[Sym, ...]:
-    """The formulas that hold where a goal fails."""
+def _given(successor: Successor, goal: Sym) -> tuple[Sym, ...]:
+    """The hypotheses for a goal."""
     assert successor.goals is not None
     definitions = successor.goals.definitions
     is_needed = any(each.name.startswith(FIRST_REMOVED) for each in unknowns_in(goal))
-    return *successor.conditions, ~goal, *[definitions] * is_needed
+    return *successor.conditions, *[definitions] * is_needed
 
 
 class Failures:
@@ -78,17 +78,14 @@ class Failures:
         for transition in induction.transitions:
             self._check(transition)
 
-    def _is_possible(self, transition: Transition, formulas: Iterable[Sym]) -> bool:
-        """Whether formulas may hold on a path, with as many instances as can be afforded."""
-        assumed = self._induction.assumed(transition.case.node, transition.case.shape)
-        solver = self._induction.solver
-        given = [*formulas]
-        if not all(solver.is_possible(assumed, given, each) for each in (1, ROUNDS)):
-            return False
-        rounds = range(ROUNDS + 1, MOST_ROUNDS + 1)
-        return bool(solver.example(assumed, given)) or all(
-            solver.is_possible(assumed, given, each) for each in rounds
-        )
+    def _holds(self, transition: Transition, conditions: tuple[Sym, ...], goal: Sym) -> bool:
+        """Whether a goal holds on a path, with as many instances as can be afforded."""
+        induction = self._induction
+        assumed = induction.assumed(transition.case.node, transition.case.shape)
+        if induction.prover.proves(assumed, conditions, goal, ROUNDS):
+            return True
+        is_refuted = induction.solver.example(assumed, [*conditions, ~goal]) is not None
+        return not is_refuted and induction.prover.proves(assumed, conditions, goal, MOST_ROUNDS)
 
     def _check(self, transition: Transition) -> None:
         self.goals += 1
@@ -98,7 +95,7 @@ class Failures:
                 self._check_rules(transition, successor)
             return
         key = refusal_of(error) if isinstance(error, Refused) else note_traceback(error)[-1:]
-        if key in self.refusals or not self._is_possible(transition, transition.conditions):
+        if key in self.refusals or self._holds(transition, transition.conditions, FALSE):
             return
         if isinstance(key, Refusal):
             self.refusals[key] = None
@@ -113,19 +110,24 @@ class Failures:
         assumed = self._induction.assumed(transition.case.node, transition.case.shape)
         key = assumed, frozenset(successor.conditions), successor.goals
         if key not in self._broken:
-            # Goals without quantifiers are asked together, since they bring no instances.
-            simple = {rule: it for rule, it in goals.items() if not has_quantifier(it)}
-            are_proved = not self._induction.solver.is_possible(
-                assumed, [*successor.conditions, ~conjunction(simple.values())]
-            )
+            prover = self._induction.prover
+            conditions = successor.conditions
+            # Goals without quantifiers are first asked together, since they bring no instances.
+            simple = [
+                goal
+                for goal in goals.values()
+                if not (has_quantifier(goal) or prover.is_known(assumed, conditions, goal))
+            ]
+            if simple:
+                prover.attempt(assumed, conditions, simple, rounds=1)
             self._broken[key] = [
                 rule
                 for rule, goal in goals.items()
-                if not (are_proved and rule in simple)
-                and self._is_possible(transition, _against(successor, goal))
+                if not self._holds(transition, _given(successor, goal), goal)
             ]
         for rule in self._broken[key]:
-            self._failing.setdefault(rule, []).append((transition, _against(successor, goals[rule])))
+            failing = (*_given(successor, goals[rule]), ~goals[rule])
+            self._failing.setdefault(rule, []).append((transition, failing))
 
     def failed_goals(self) -> Iterator[FailedGoal]:
         """Each rule that fails, and each line that raises, with an example of its shortest path."""

@@ -13,8 +13,9 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Hashable, Iterator, Mapping
 from dataclasses import dataclass, field
-from itertools import product
+from itertools import compress, product
 from math import isqrt
+from operator import not_
 
 from model_check.proof.adapter import cases
 from model_check.proof.adapter.candidates import Candidate, Invariant, message_invariant, state_invariant
@@ -37,6 +38,7 @@ from model_check.proof.interpreter.terms import TRUE, Sym, conjunction, term_of
 from model_check.proof.symbolic.descriptions import Description
 from model_check.proof.symbolic.execution import Path, Refused
 from model_check.proof.symbolic.formulas import Replacer, at, replacement, unknowns_in
+from model_check.proof.symbolic.prover import Prover
 from model_check.proof.symbolic.solver import Example, Solver
 
 ROUNDS = 2
@@ -83,6 +85,7 @@ class Induction:
         initial = {node: paths[0].value for node, paths in starts.items()}
         self.names = ServerNames(initial)
         self.solver = Solver()
+        self.prover = Prover()
         self._size = len(subject.nodes)
         self._evidence = evidence_for(self._size)
         self._layout = Layout(self.names)
@@ -233,7 +236,7 @@ class Induction:
 
     def _add_failures_of_state(self, node: int, shape: Shape) -> None:
         for path in self.shown(node, shape).failing:
-            if self.solver.is_possible(self.assumed(node, shape), path.conditions, ROUNDS):
+            if self.prover.is_possible(self.assumed(node, shape), (*path.conditions,), ROUNDS):
                 case = Case(node, shape, "state")
                 self.transitions.append(Transition(case, path, (*path.conditions,)))
 
@@ -245,7 +248,7 @@ class Induction:
             is_new = conjunction(each.equals(0) for each in zeros) & ~view.has_voted
             bound = Replacer({name: replacement(it) for name, it in start.binding.items()})
             is_old = bound(shown.facts & ~is_new)
-            if self.solver.is_possible(TRUE, [*conditions, is_old], ROUNDS):
+            if self.prover.is_possible(TRUE, (*conditions, is_old), ROUNDS):
                 raise Refused(
                     "a server that does not begin as a follower in term 0, with an empty log",
                     "Let `state` leave out a dummy entry, and number entries from 1.",
@@ -265,7 +268,7 @@ class Induction:
         message, of_event = self._received(case, before)
         for path in self._paths[case, basics]:
             conditions = (*of_event, before.facts, *path.conditions)
-            if id(path) in self._possible or self.solver.is_possible(assumed, conditions):
+            if id(path) in self._possible or self.prover.is_possible(assumed, conditions):
                 self._possible.add(id(path))
                 transition = Transition(case, path, conditions, message)
                 self.transitions.append(transition)
@@ -294,7 +297,7 @@ class Induction:
         result: StepResult = transition.path.value
         for after in self._generalised("self", result.server, node, node):
             conditions = (*transition.conditions, after.when)
-            if after.when is not TRUE and not self.solver.is_possible(assumed, conditions, ROUNDS):
+            if after.when is not TRUE and not self.prover.is_possible(assumed, conditions, ROUNDS):
                 continue
             shown = self.shown(node, after.shape).renamed("after")
             goals = None
@@ -323,7 +326,7 @@ class Induction:
         for sent in result.sent:
             for each in self._of_message(node, sent):
                 conditions = (*transition.conditions, each.when)
-                if each.when is TRUE or self.solver.is_possible(assumed, conditions, ROUNDS):
+                if each.when is TRUE or self.prover.is_possible(assumed, conditions, ROUNDS):
                     self._arrivals[sent.destination][Arrival(node, sent.kind, each.shape)] = None
                     self._keep(self.invariant(each.shape), each.binding, assumed, conditions)
 
@@ -353,35 +356,33 @@ class Induction:
             return
         bound = Replacer({name: replacement(it) for name, it in binding.items()})
 
+        prover = self.prover
+
         def open_goals(of_lists: bool) -> dict[Candidate, Sym]:
-            """The candidates after the step, but for those that it has left as they were."""
+            """The candidates after the step, but for those that are known to hold."""
             own = (each for each in invariant.candidates if (each.length is not None) == of_lists)
             goals = ((each, bound(each.anywhere)) for each in own)
-            return {each: it for each, it in goals if it is not TRUE and it not in given}
+            return {
+                each: goal
+                for each, goal in goals
+                if goal not in given and not prover.is_known(assumed, conditions, goal)
+            }
 
         given = self._given.get(assumed, frozenset())
         # A goal about a list brings many instances, which the other goals are better without.
         for of_lists in (False, True):
             while goals := open_goals(of_lists):
-                answer = self._check(assumed, [*conditions, ~conjunction(goals.values())])
+                answer = prover.attempt(assumed, conditions, [*goals.values()], ROUNDS)
                 if answer == "unsat":
                     break
                 if answer == "unknown":
-                    answers = {it: self._check(assumed, [*conditions, ~goals[it]]) for it in goals}
-                    invariant.weaken({it for it in goals if answers[it] != "unsat"})
-                    given |= {goals[it] for it in goals if answers[it] == "unsat"}
+                    invariant.weaken({it for it in goals if not prover.proves(assumed, conditions, goals[it], ROUNDS)})
                     continue
                 # The same model may also refute the weaker candidates that take their place.
-                while broken := {it for it, holds in zip(goals, self.solver.values([*goals.values()]), strict=True) if not holds}:
+                while broken := {*compress(goals, map(not_, prover.values([*goals.values()])))}:
                     invariant.weaken(broken)
                     goals = open_goals(of_lists)
         self._kept.add(question)
-
-    def _check(self, assumed: Sym, formulas: list[Sym]) -> str:
-        """The solver's answer with `ROUNDS` of instances. Fewer mostly suffice for ``unsat``."""
-        if self.solver.check(assumed, formulas, 1) == "unsat":
-            return "unsat"
-        return self.solver.check(assumed, formulas, ROUNDS)
 
 
 def _name_of(sent: SentMessage) -> str:

@@ -110,22 +110,29 @@ class Solver:
         """``sat``, ``unsat`` or ``unknown``. After ``sat``, `values` may be called."""
         if assumed is FALSE or FALSE in formulas:
             return "unsat"
+        self._open(assumed)
+        return self._check_with([*formulas, *laws_for([assumed, *formulas], rounds)])
+
+    def _open(self, assumed: Sym) -> None:
+        """Drop the last question, and begin one under these assumptions."""
         self._z3.pop(int(self._is_open))
         if assumed is not self._assumed:
             self._assumed = assumed
             self._z3.pop()
             self._z3.push()
-            self._z3.add(self._translated([assumed]))
+            self._z3.add(self._translated([TRUE, *self._asserted(assumed)]))
         self._z3.push()
         self._is_open = True
         self._asked = [assumed]
-        return self._check_with([*formulas, *laws_for([assumed, *formulas], rounds)])
 
-    def _check_with(self, formulas: Sequence[Sym]) -> str:
+    def _asserted(self, assumed: Sym) -> Iterable[Sym]:
+        return [assumed]
+
+    def _check_with(self, formulas: Sequence[Sym], flags: Sequence[Sym] = ()) -> str:
         self.queries += 1
         self._asked += formulas
         self._z3.add(self._translated([TRUE, *formulas]))
-        return self._z3.check()
+        return self._z3.check(self._translated(flags))
 
     def _translated(self, terms: Sequence[Sym]) -> list[object]:
         if new := [each for each in dict.fromkeys(terms) if each not in self._terms]:
