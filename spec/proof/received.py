@@ -19,7 +19,7 @@ from spec.proof.actions.action import DELIVERY, EVENT, SERVER
 from spec.proof.induction import Obligation
 from spec.proof.invariants import INVARIANTS
 from spec.proof.invariants.consequences import CONSEQUENCES
-from spec.proof.logic.formulas import And, Equal, Expr, ForAll, Implies, subgoals
+from spec.proof.logic.formulas import And, Equal, Expr, ForAll, Implies, Min, subgoals
 from spec.proof.state import PRE
 from spec.proof.step import SymbolicEvent, SymbolicServer
 from spec.proof.vocabulary import (
@@ -29,6 +29,7 @@ from spec.proof.vocabulary import (
     has_entry_for,
     is_acknowledgement,
     kind,
+    last_new_index,
     match_index,
     message_term,
     sent_entry,
@@ -40,7 +41,6 @@ _OF_REQUESTS = (
     "leaders-have-reached-term",
     "bases-are-in-whole-log",
 )
-_IN_LOG = "acknowledgement-is-in-log"
 _NEEDED = {
     "request-matches-log": (
         *_OF_REQUESTS,
@@ -53,7 +53,12 @@ _NEEDED = {
         "known-index-is-committed",
         "later-leaders-have-committed-entries",
     ),
-    _IN_LOG: (
+    "last-shared-entry-decides": (
+        *_OF_REQUESTS,
+        "logs-have-leader-prefixes",
+        "leader-logs-have-leader-prefixes",
+    ),
+    "acknowledgement-is-in-log": (
         "sent-acknowledgements-are-matched",
         "matches-are-in-leader-log",
         "leader-logs-are-recorded",
@@ -89,23 +94,42 @@ def of_received(server: SymbolicServer, event: SymbolicEvent) -> dict[str, Expr]
     }
 
 
-def of_acknowledgement(server: SymbolicServer, event: SymbolicEvent) -> dict[str, Expr]:
-    """A further fact, by name, for a server that does not check the indexes that it is told."""
-    reply = event.message
+def of_unchecked(server: SymbolicServer, event: SymbolicEvent) -> dict[str, Expr]:
+    """Further facts, by name, for servers that check less than the core: an acknowledged index is
+    in the leader's log, and the last index that a log shares with a request decides whether they
+    agree."""
+    reply = request = event.message
+    log = server.log
+    shared = Min(log.length, last_new_index(request))
+    is_alike = And(
+        event.is_receipt,
+        Equal(kind(request), APPEND_ENTRIES),
+        has_entry_for(request, shared),
+        log.covers(shared),
+        Equal(entry_term(log.at(shared)), entry_term(sent_entry(request, shared))),
+    )
+
+    def agrees(i: Expr) -> Expr:
+        is_shared = And(has_entry_for(request, i), log.covers(i))
+        return Implies(is_shared, Equal(log.at(i), sent_entry(request, i)))
+
     is_current = And(
         event.is_receipt,
         is_acknowledgement(reply),
         Equal(message_term(reply), server.current_term),
         Equal(server.role, LEADER),
     )
-    return {_IN_LOG: Implies(is_current, match_index(reply) <= server.log.length)}
+    return {
+        "acknowledgement-is-in-log": Implies(is_current, match_index(reply) <= log.length),
+        "last-shared-entry-decides": Implies(is_alike, ForAll(("Int",), agrees)),
+    }
 
 
 def received_obligations() -> Iterator[Obligation]:
     """The obligations that the facts hold in every state in which the invariants do."""
     invariants = {each.name: each for each in (*INVARIANTS, *CONSEQUENCES)}
     server = PRE.server(SERVER)
-    for name, fact in (of_received(server, EVENT) | of_acknowledgement(server, EVENT)).items():
+    for name, fact in (of_received(server, EVENT) | of_unchecked(server, EVENT)).items():
         known = {each: invariants[each].formula(PRE) for each in _NEEDED[name]}
         for number, goal in enumerate(subgoals(fact)):
             yield Obligation("lemma", name, "", number, {"delivery": DELIVERY, **known}, goal)

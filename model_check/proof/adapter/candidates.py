@@ -38,7 +38,7 @@ class Candidate(NamedTuple):
     length: Sym | None = None
     """If it is about each `POSITION` of a list: the length of that list."""
     is_basic: bool = False
-    """Whether paths are explored under it. Such a candidate is simple, and seldom dropped."""
+    """Whether paths are explored under it: it is about the user's fields, and not a list."""
     defines: tuple[SymFunction, Sym] | None = None
     """A field of a message by the names of Figure 2, and the part of the payload that it equals."""
 
@@ -106,19 +106,20 @@ def _are_related(one: Leaf, other: Leaf) -> bool:
     return one.rank is None or other.rank is None or one.rank == other.rank
 
 
-def _at_most(one: Leaf, other: Leaf) -> Chain:
+def _at_most(one: Leaf, other: Leaf, *, is_basic: bool = False) -> Chain:
     are_there = one.is_there & other.is_there
-    return [Candidate(are_there.implies(one.term <= other.term + each)) for each in _OFFSETS]
+    bounds = (are_there.implies(one.term <= other.term + each) for each in _OFFSETS)
+    return [Candidate(each, is_basic=is_basic) for each in bounds]
 
 
 def _of_numbers(numbers: Sequence[Leaf]) -> Iterator[Chain]:
     for own in numbers:
         lows = (own.is_there.implies(own.term >= each) for each in (1, 0, -1))
-        yield [Candidate(each, is_basic=own.term.op == "apply") for each in lows]
+        yield [Candidate(each, is_basic=True) for each in lows]
         yield [Candidate(own.is_there.implies(own.term <= each)) for each in (-1, 0, 1, 2, 3)]
     for one, other in permutations(numbers, 2):
         if _are_related(one, other):
-            yield _at_most(one, other)
+            yield _at_most(one, other, is_basic=True)
 
 
 def _flags(leaves: Sequence[Leaf]) -> Iterator[tuple[Sym, int | None]]:
@@ -135,9 +136,9 @@ def _of_choices(leaves: Sequence[Leaf]) -> Iterator[Chain]:
     choices = [each for each in leaves if each.options is not None]
     for own in choices:
         for code, _ in own.options or ():
-            yield [Candidate(own.is_there.implies(~own.term.equals(code)))]
+            yield [Candidate(own.is_there.implies(~own.term.equals(code)), is_basic=True)]
     for one, other in combinations(choices, 2):
-        yield [Candidate(one.term.equals(other.term))]
+        yield [Candidate(one.term.equals(other.term), is_basic=one.options == other.options)]
     for own in leaves:
         if own.term.is_bool:
             yield [Candidate(own.term)]

@@ -7,7 +7,7 @@ then cannot be taken from any state with the invariant, which `induction` finds 
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Hashable, Iterator
 from dataclasses import dataclass
 from functools import partial
 from typing import Any, NamedTuple
@@ -82,8 +82,9 @@ def delivery(node: int, shape: Shape, arrival: Arrival) -> Case:
     return Case(node, shape, "deliver", (Constant(arrival.source), arrival.payload), arrival)
 
 
-def _paths(assumed: Sym, function: Callable[[], object]) -> list[Path]:
+def _paths(assumed: Sym, function: Callable[[], object], scope: Hashable) -> list[Path]:
     """The paths of a function, but for those on which an operation is assumed not to raise."""
+    RUN.scope = scope
     return [each for each in RUN.paths(assumed, function) if type(each.error) is not ArbitraryError]
 
 
@@ -101,7 +102,7 @@ def start_paths(subject: Subject, node: int) -> list[Path]:
             RUN.models.called(server.election_timer_was_reset)
         return described(server)
 
-    return _paths(TRUE, start)
+    return _paths(TRUE, start, None)
 
 
 def step_paths(subject: Subject, case: Case, assumed: Sym) -> list[Path]:
@@ -111,7 +112,7 @@ def step_paths(subject: Subject, case: Case, assumed: Sym) -> list[Path]:
         server = built(case.shape.description)
         return take_step(subject, server, case.event, *map(built, case.arguments))
 
-    return _paths(assumed, step)
+    return _paths(assumed, step, (case.shape.signature, case.arrival and case.arrival.shape.signature))
 
 
 class Shown(NamedTuple):
@@ -141,7 +142,7 @@ def shown(names: ServerNames, node: int, shape: Shape, assumed: Sym) -> Shown:
         with reading_only(Snapshot(server).objects):
             return server_view(RUN.models.called(server.state), ranks)
 
-    paths = _paths(assumed, show)
+    paths = _paths(assumed, show, (shape.signature, assumed is shape.domain))
     good = [each for each in paths if not each.error]
     view = good[-1].value if good else None
     for path in good[:-1]:

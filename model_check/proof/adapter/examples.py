@@ -15,7 +15,7 @@ from model_check.proof.symbolic.descriptions import Compound, Description, Opaqu
 from model_check.proof.symbolic.heap import Encoding
 from model_check.proof.symbolic.solver import Example
 
-_BOUNDS = (3, 20, 300, 5_000)
+_BOUNDS = (3, 20, 70, 300)
 _ROLES = ("follower", "candidate", "leader")
 _LONGEST_TEXT = 70
 _RANK = re.compile(r"\bS(\d)\b")
@@ -39,6 +39,8 @@ def any_example(induction: Induction, transition: Transition) -> Example | None:
         formulas = [*transition.conditions, *(each <= bound for each in lengths)]
         if example := induction.solver.example(assumed, formulas):
             return example
+        if not induction.prover.is_possible(assumed, transition.conditions):
+            break
     return None
 
 
@@ -62,7 +64,7 @@ def least_example(
             is_possible = solver.is_possible(assumed, [*formulas, number <= middle], rounds=2)
             low, high = (low, middle) if is_possible else (middle + 1, high)
         formulas.append(number <= high)
-    return solver.example(assumed, formulas) or solver.example(assumed, conditions)
+    return solver.example(assumed, formulas) or solver.rough_example(assumed, formulas)
 
 
 def example_step(induction: Induction, transition: Transition, example: Example) -> ExampleStep:

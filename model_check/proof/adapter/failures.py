@@ -19,8 +19,8 @@ from model_check.proof.symbolic.formulas import unknowns_in
 from model_check.proof.symbolic.instances import has_quantifier
 from model_check.proof.symbolic.solver import TooLarge
 
-MOST_ROUNDS = 4
-MOST_REPORTED = 6
+MOST_ROUNDS = 3
+MOST_REPORTED = 3
 """The most failed goals that get an example."""
 _SUSPECTS = 8
 
@@ -78,14 +78,13 @@ class Failures:
         for transition in induction.transitions:
             self._check(transition)
 
-    def _holds(self, transition: Transition, conditions: tuple[Sym, ...], goal: Sym) -> bool:
-        """Whether a goal holds on a path, with as many instances as can be afforded."""
-        induction = self._induction
-        assumed = induction.assumed(transition.case.node, transition.case.shape)
-        if induction.prover.proves(assumed, conditions, goal, ROUNDS):
-            return True
-        is_refuted = induction.solver.example(assumed, [*conditions, ~goal]) is not None
-        return not is_refuted and induction.prover.proves(assumed, conditions, goal, MOST_ROUNDS)
+    def _holds(
+        self, transition: Transition, conditions: tuple[Sym, ...], goal: Sym, key: object
+    ) -> bool:
+        """Whether a goal holds on a path. One that has not failed before gets more instances."""
+        assumed = self._induction.assumed(transition.case.node, transition.case.shape)
+        rounds = ROUNDS if key in self._failing else MOST_ROUNDS
+        return self._induction.prover.proves(assumed, conditions, goal, rounds)
 
     def _check(self, transition: Transition) -> None:
         self.goals += 1
@@ -95,7 +94,7 @@ class Failures:
                 self._check_rules(transition, successor)
             return
         key = refusal_of(error) if isinstance(error, Refused) else note_traceback(error)[-1:]
-        if key in self.refusals or self._holds(transition, transition.conditions, FALSE):
+        if key in self.refusals or self._holds(transition, transition.conditions, FALSE, key):
             return
         if isinstance(key, Refusal):
             self.refusals[key] = None
@@ -123,7 +122,7 @@ class Failures:
             self._broken[key] = [
                 rule
                 for rule, goal in goals.items()
-                if not self._holds(transition, _given(successor, goal), goal)
+                if not self._holds(transition, _given(successor, goal), goal, rule)
             ]
         for rule in self._broken[key]:
             failing = (*_given(successor, goals[rule]), ~goals[rule])

@@ -43,7 +43,7 @@ from spec.proof.actions.action import READ, SERVER
 from spec.proof.decomposition import step_hypotheses
 from spec.proof.guards import READ_GUARDS
 from spec.proof.logic.formulas import And, Expr, constant, subexpressions
-from spec.proof.received import of_acknowledgement, of_received
+from spec.proof.received import of_unchecked, of_received
 from spec.proof.state import PRE
 from spec.proof.step import ANY_STEP, SymbolicServer
 from spec.proof.vocabulary import ASSUMPTIONS, SCALARS
@@ -254,7 +254,7 @@ def facts_of_receipt(size: int, before: ServerView, message: MessageView) -> Sym
     sender = {**constants({ANY_STEP.server: message.source})}
     sender |= of_output(_output(events.Send, message=message))
     facts = of_received(ANY_STEP.before, ANY_STEP.event)
-    facts |= of_acknowledgement(ANY_STEP.before, ANY_STEP.event)
+    facts |= of_unchecked(ANY_STEP.before, ANY_STEP.event)
     is_well_formed = step.extended(sender).of(_HYPOTHESES["MESSAGE-WELL-FORMED"])
     return conjunction((is_well_formed, *map(step.of, facts.values())))
 

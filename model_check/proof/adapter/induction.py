@@ -11,8 +11,10 @@ that its sender sends. Besides, it has the facts that `spec.proof.received` prov
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Hashable, Iterator, Mapping
+from collections.abc import Callable, Hashable, Iterator, Mapping
 from dataclasses import dataclass, field
+from functools import lru_cache, partial
+from typing import Generic, TypeVar
 from itertools import compress, product
 from math import isqrt
 from operator import not_
@@ -34,12 +36,15 @@ from model_check.proof.adapter.sampling import samples
 from model_check.proof.adapter.shapes import Binding, Generalised, Shape, generalised
 from model_check.proof.adapter.steps import SentMessage, StepResult
 from model_check.proof.adapter.views import KIND_NUMBERS, MessageView, message_view, with_view_terms
-from model_check.proof.interpreter.terms import TRUE, Sym, conjunction, term_of
+from model_check.proof.interpreter.terms import TRUE, Sym, conjunction, conjuncts, term_of
 from model_check.proof.symbolic.descriptions import Description
-from model_check.proof.symbolic.execution import Path, Refused
+from model_check.proof.symbolic.execution import RUN, Path, Refused
 from model_check.proof.symbolic.formulas import Replacer, at, replacement, unknowns_in
 from model_check.proof.symbolic.prover import Prover
 from model_check.proof.symbolic.solver import Example, Solver
+
+_Key = TypeVar("_Key")
+_Result = TypeVar("_Result")
 
 ROUNDS = 2
 """The rounds of instances for a question on an invariant."""
@@ -71,6 +76,28 @@ class Transition:
     successors: list[Successor] = field(default_factory=list)
 
 
+class _Explored(Generic[_Key, _Result]):
+    """Results of exploring paths. Each is kept as long as the assumptions that it needs."""
+
+    def __init__(self) -> None:
+        self._results: dict[_Key, tuple[frozenset[Sym], _Result]] = {}
+
+    def result(self, key: _Key, parts: tuple[Sym, ...], explore: Callable[[Sym], _Result]) -> _Result:
+        """The result of ``explore`` for the conjunction of ``parts``."""
+        assumed, given = _joined(parts)
+        known = self._results.get(key)
+        if known is None or not known[0] <= given:
+            result = explore(assumed)
+            known = self._results[key] = given & RUN.needed, result
+        return known[1]
+
+
+@lru_cache(maxsize=1 << 10)
+def _joined(parts: tuple[Sym, ...]) -> tuple[Sym, frozenset[Sym]]:
+    assumed = conjunction(parts)
+    return assumed, frozenset(conjuncts(assumed))
+
+
 class _LayoutChanged(Exception):
     """The shapes that were found are no longer those of the layout."""
 
@@ -90,8 +117,8 @@ class Induction:
         self._evidence = evidence_for(self._size)
         self._layout = Layout(self.names)
         self._invariants: dict[Hashable, Invariant] = {}
-        self._paths: dict[tuple[Case, Sym], list[Path]] = {}
-        self._shown: dict[tuple[int, Shape, Sym], Shown] = {}
+        self._paths: _Explored[Case, list[Path]] = _Explored()
+        self._shown: _Explored[tuple[int, Shape], Shown] = _Explored()
         self._kept: set[Hashable] = set()
         """The questions on invariants that are settled."""
         self._given: dict[Sym, frozenset[Sym]] = {}
@@ -100,7 +127,7 @@ class Induction:
         self.shapes: dict[int, dict[Shape, None]] = {}
         self._arrivals: dict[int, dict[Arrival, None]] = {}
         self.transitions: list[Transition] = []
-        self._possible: set[int] = set()
+        self._possible: dict[int, Path] = {}
         """The ids of the paths that were found possible. Invariants only get weaker."""
         self._samples = list(samples(subject, initial))
         for node, state in initial.items():
@@ -160,17 +187,17 @@ class Induction:
         return list(self.subject.declared.get("features", ()))
 
     def _show(self, node: int, shape: Shape, basics: Sym) -> Shown:
-        key = node, shape, basics
-        if key not in self._shown:
-            shown = cases.shown(self.names, node, shape, shape.domain & basics)
-            self._shown[key] = shown
+        def show(assumed: Sym) -> Shown:
+            shown = cases.shown(self.names, node, shape, assumed)
             # Each role needs an invariant of its own, and so a shape of its own.
             of_role = unknowns_in(shown.view.role) if shown.view else ()
             version = self._layout.version
             self._layout.keep_known(it.field for it in shape.leaves if it.term.data in of_role)
             if self._layout.version != version:
                 raise _LayoutChanged
-        return self._shown[key]
+            return shown
+
+        return self._shown.result((node, shape), (shape.domain, basics), show)
 
     def shown(self, node: int, shape: Shape) -> Shown:
         """What `AdapterServer.state` shows of the states of a shape."""
@@ -258,22 +285,29 @@ class Induction:
     def _take_case(self, case: Case) -> None:
         node, shape = case.node, case.shape
         invariant = self.invariant(shape, node)
-        basics = shape.domain & invariant.basics & case.domain
-        if case.arrival:
-            basics &= self.invariant(case.arrival.shape).basics
-        if (case, basics) not in self._paths:
-            self._paths[case, basics] = cases.step_paths(self.subject, case, basics)
+        basics = [shape.domain, invariant.basics, case.domain]
+        basics += [self.invariant(case.arrival.shape).basics] if case.arrival else []
+        paths = self._paths.result(case, (*basics,), partial(cases.step_paths, self.subject, case))
         assumed = self.assumed(node, shape)
         before = self.shown(node, shape).renamed("before")
         message, of_event = self._received(case, before)
-        for path in self._paths[case, basics]:
+        for path in paths:
             conditions = (*of_event, before.facts, *path.conditions)
-            if id(path) in self._possible or self.prover.is_possible(assumed, conditions):
-                self._possible.add(id(path))
+            # Whether a path is possible matters only if it fails, or leads to something new.
+            is_usual = id(path) in self._possible or self._stays_known(case.node, path)
+            if is_usual or self.prover.is_possible(assumed, conditions):
+                self._possible[id(path)] = path
                 transition = Transition(case, path, conditions, message)
                 self.transitions.append(transition)
                 if not path.error:
                     self._follow(transition, assumed, before, message)
+
+    def _stays_known(self, node: int, path: Path) -> bool:
+        """Whether a path ends in a state and messages that others have ended in."""
+        result: StepResult | None = path.value
+        if result is None or (node, "self", result.server) not in self._general:
+            return False
+        return all((it.destination, _name_of(it), it.description) in self._general for it in result.sent)
 
     def _received(self, case: Case, before: Shown) -> tuple[MessageView | None, tuple[Sym, ...]]:
         """The message of a case, and all that holds of its event."""

@@ -9,7 +9,7 @@ value known, or makes it an unknown. A wrong choice costs time or a proof, but n
 from __future__ import annotations
 
 import re
-from collections import defaultdict, deque
+from collections import Counter, defaultdict, deque
 from collections.abc import Hashable, Iterable, Iterator
 from dataclasses import dataclass, field, replace
 from enum import Enum, auto
@@ -38,6 +38,7 @@ from model_check.proof.symbolic.descriptions import (
 from model_check.proof.symbolic.formulas import POSITION
 from model_check.proof.symbolic.heap import Encoding, copy_described
 from model_check.proof.symbolic.objects import Attribute
+from model_check.proof.symbolic.stand_ins import CONTAINERS
 
 COMMAND = re.compile(r"v\d+")
 """The commands of the random runs."""
@@ -78,6 +79,7 @@ class Field:
     """The roles that a symbolic value has called for."""
     kinds: set[type | None] = field(default_factory=set)
     holds_only_servers: bool = True
+    is_by_server: bool = False
     is_sorted: bool = True
     forms: Rows = NO_ROWS
     """The structures of a list's elements, with 0 for each term."""
@@ -180,7 +182,7 @@ class Layout:
         if isinstance(value, Compound | Subset):
             is_plain = value.kind in (*_LISTS, set, frozenset) or _is_dict(value)
             return self.fields[f"{name} {value.kind.__name__ if is_plain else 'object'}"]
-        if isinstance(value, Opaque) and value.kind in (*_LISTS, set, dict):
+        if isinstance(value, Opaque) and value.kind in (*CONTAINERS, tuple):
             return self.fields[f"{name} {value.kind.__name__}"]
         return self.fields[name]
 
@@ -262,6 +264,7 @@ class Layout:
         own.holds_only_servers &= None not in nodes and len({*nodes}) == len(nodes)
         own.holds_only_servers &= value.kind in (list, dict, set, frozenset)
         own.holds_only_servers &= all(_is_leaf(each) for each in value.parts)
+        own.is_by_server |= any(self.names.node_of(each) for each in value.keys[:1])
         own.is_sorted &= own.holds_only_servers and is_list(value) and members == sorted(members)  # type: ignore[type-var]
         is_by_length = is_list(value) and not own.holds_only_servers
         own.by_owner[sighting.owner].add(len(members) if is_by_length else (*members,))
@@ -297,7 +300,9 @@ class Layout:
         if has_lists and (own.variety > 2 or Role.ROWS in own.forced):
             is_regular = own.can_be_rows and len(own.forms.forms) <= _MOST_CONSTANTS
             return Role.ROWS if is_regular else Role.OPAQUE
-        return Role.OPAQUE if own.variety > _MOST_KEY_SETS else Role.KNOWN
+        # Such dicts are mostly statistics, which gain a key with each new kind of event.
+        is_tally = not own.is_by_server and not own.kinds.isdisjoint((Counter, defaultdict))
+        return Role.OPAQUE if own.variety > (1 if is_tally else _MOST_KEY_SETS) else Role.KNOWN
 
     def _of_constants(self, own: Field) -> Role:
         for role in (Role.OPAQUE, Role.TEXT, Role.INTEGER):

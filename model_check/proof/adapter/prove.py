@@ -25,7 +25,7 @@ from model_check.proof.adapter.replay import Replayed, Replayer
 from model_check.proof.adapter.result import FailedGoal, Refusal, SizeProof
 from model_check.proof.adapter.views import KIND_NUMBERS
 from model_check.proof.symbolic.execution import RUN, Path, Refused
-from model_check.proof.symbolic.solver import Solver
+from model_check.proof.symbolic.prover import Prover
 
 _ROLES = ("follower", "candidate", "leader")
 _OF_FEATURES = {
@@ -48,7 +48,7 @@ def prove_sizes(
         start = time.process_time()
         result = SizeProof(adapter.name, size, fixed_servers(adapter))
         if result.fixed_servers in (None, size):
-            RUN.solver = Solver()
+            RUN.prover = Prover()
             result = _proved(subject_of(adapter, size, options), result)
         yield replace(result, processor_seconds=time.process_time() - start)
 

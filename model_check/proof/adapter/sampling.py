@@ -18,8 +18,8 @@ from model_check.proof.symbolic.descriptions import Description
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.heap import built
 
-RUNS = 6
-STEPS_OF_A_SERVER = 40
+RUNS = 4
+STEPS_OF_A_SERVER = 90
 
 
 class Sample(NamedTuple):
@@ -54,6 +54,8 @@ class _RandomRun:
         self._commands = count(1)
         self._commits = dict.fromkeys(initial, 0)
         self._cut_off: int | None = None
+        self._calm = 0
+        """For so many steps, messages are delivered before anything else happens."""
 
     def steps(self) -> Iterator[Sample]:
         """Take the steps of the run."""
@@ -83,7 +85,14 @@ class _RandomRun:
         draw = chance.random()
         if draw < 0.02:
             self._cut_off = chance.choice([None, node])
-        if draw < 0.06 or not (leaders or self._in_flight):
+        if self._calm:
+            self._calm -= 1
+            if self._in_flight:
+                return self._delivery()
+        if draw < 0.05 or not (leaders or self._in_flight):
+            # Without a pause, few elections would end, and a Raft with pre-vote would stay in term 1.
+            self._calm = chance.choice([0, 4 * len(self._subject.nodes)])
+            self._in_flight = self._in_flight[: 0 if self._calm else None]
             event = "election_timeout"
         elif draw < 0.12:
             event = chance.choice(self._subject.events)

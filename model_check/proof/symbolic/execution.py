@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import gc
 import sys
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from random import Random
@@ -21,7 +21,7 @@ from typing import Any, NoReturn, TypeAlias, TypeVar
 
 from model_check.proof.interpreter.terms import FALSE, TRUE, Sym, conjunction
 from model_check.proof.symbolic.formulas import unknown
-from model_check.proof.symbolic.solver import Solver
+from model_check.proof.symbolic.prover import Prover
 
 _T = TypeVar("_T")
 
@@ -101,8 +101,14 @@ class Execution:
         """Whether rewritten functions take their symbolic branch."""
         self.chance: Random | None = None
         """If set, the values are concrete, and this makes the choices that are left."""
-        self.solver: Solver
+        self.prover: Prover
         self.assumed = TRUE
+        self.needed: set[Sym] = set()
+        """The hypotheses by which the last call of `paths` has excluded a path. Its result stays
+        valid under other assumptions, if they include those of the old ones that are here."""
+        self.scope: Hashable = None
+        """Within one scope, the assumptions only get weaker, so what was possible stays so."""
+        self._possible: set[Hashable] = set()
         self.path = Path()
         self.files: set[str] = set()
         """The files that were rewritten."""
@@ -144,6 +150,7 @@ class Execution:
     def paths(self, assumed: Sym, function: Callable[[], object]) -> list[Path]:
         """All paths of a function that builds its own objects. It must not be nested."""
         self.assumed = assumed
+        self.needed = set()
         while True:
             self.made = 0
             self.is_on = True
@@ -234,7 +241,16 @@ class Execution:
 
     def is_possible(self, *formulas: Sym) -> bool:
         """Whether the formulas may hold on the current path."""
-        return self.solver.is_possible(self.assumed, [*self._conditions, *formulas])
+        conditions = (*self._conditions,)
+        goal = ~conjunction(formulas)
+        question = self.scope, conditions, goal
+        if goal is FALSE or question in self._possible:
+            return True
+        if not self.prover.proves(self.assumed, conditions, goal, rounds=1):
+            self._possible.add(question)
+            return True
+        self.needed.update(self.prover.known_core(self.assumed, conditions, goal) or ())
+        return False
 
     def is_certain(self, formula: Sym) -> bool:
         """Whether the formula is known to hold on the current path."""
@@ -242,18 +258,21 @@ class Execution:
 
     def sample_of(self, term: Sym, *formulas: Sym) -> int | None:
         """A value that a term may have on the current path; None if the solver finds none."""
-        answer = self.solver.check(self.assumed, [*self._conditions, *formulas], rounds=1)
-        return self.solver.values([term])[0] if answer == "sat" else None
+        answer = self.prover.attempt(self.assumed, (*self._conditions, *formulas), [FALSE], 1)
+        return self.prover.values([term])[0] if answer == "sat" else None
 
     def choose(self, options: Sequence[Sym], facts: Sequence[Sym] = ()) -> int:
         """The number of one of the options, which must exclude each other; the others get paths of
         their own. ``facts`` has what else holds in each."""
         self.questions += 1
+        is_question = not facts and len(options) == 2 and options[0] is ~options[1]
         facts = facts or [TRUE] * len(options)
         search = self._search
 
         def first_possible() -> tuple[int, bool]:
             pairs = enumerate(zip(options, facts, strict=True))
+            if is_question and not self.is_possible(options[0]):
+                return 1, False
             possible = [number for number, pair in pairs if self.is_possible(*pair)]
             if not possible:
                 self.interrupt(Abandoned())
@@ -266,7 +285,7 @@ class Execution:
             self.forks += 1
             self.path.decisions.append(options[chosen])
             self._conditions.append(options[chosen])
-        elif len(options) != 2 or options[0] is not ~options[1]:
+        elif not is_question:
             self.assume(options[chosen])
         self.assume(facts[chosen])
         return chosen

@@ -47,10 +47,16 @@ class Prover:
         self.values = self._solver.values
         """The values of terms in the model of the last ``sat``."""
 
+    def known_core(self, assumed: Sym, conditions: tuple[Sym, ...], goal: Sym) -> frozenset[Sym] | None:
+        """Hypotheses from which an earlier proof shows a goal; None if there is no such proof."""
+        given = _hypotheses(assumed, conditions)
+        if goal is TRUE or goal in given:
+            return frozenset(conjuncts(goal))
+        return next(filter(given.issuperset, self._cores.get(goal, ())), None)
+
     def is_known(self, assumed: Sym, conditions: tuple[Sym, ...], goal: Sym) -> bool:
         """Whether an earlier proof shows that a goal holds."""
-        given = _hypotheses(assumed, conditions)
-        return goal is TRUE or goal in given or any(map(given.issuperset, self._cores.get(goal, ())))
+        return self.known_core(assumed, conditions, goal) is not None
 
     def attempt(
         self, assumed: Sym, conditions: tuple[Sym, ...], goals: Sequence[Sym], rounds: int

@@ -15,9 +15,10 @@ from model_check.proof.interpreter.terms import FALSE, TRUE, Sym, SymFunction, t
 from model_check.proof.solvers import Attempt, IncrementalZ3
 from model_check.proof.symbolic.instances import instance, laws_for, parts_of
 
-LONGEST_RANGE = 6_000
+LONGEST_RANGE = 1_200
 """An example is given up if a quantifier has more values than this in it."""
 _MOST_REFINEMENTS = 12
+_MOST_FORMULAS = 1_500
 
 
 class TooLarge(Exception):
@@ -163,6 +164,10 @@ class Solver:
             break
         return None
 
+    def rough_example(self, assumed: Sym, formulas: Sequence[Sym]) -> Example | None:
+        """Values that satisfy the formulas, with some instances of their quantifiers."""
+        return self._last_example() if self.check(assumed, formulas, rounds=1) == "sat" else None
+
     def _last_example(self) -> Example:
         closed = subterms(self._asked, lambda each: not each.free)
         wanted = sorted((it for it in closed if it.op in ("apply", "exists")), key=_depth)
@@ -177,6 +182,8 @@ class Solver:
             if not is_believed and example.value(quantifier)
             for value in example.range_of(quantifier)
         ]
+        if len(self._asked) + len(laws) > _MOST_FORMULAS:
+            raise TooLarge
         return [*laws, *laws_for(laws, rounds=0)]
 
 
