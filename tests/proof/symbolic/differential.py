@@ -1,0 +1,132 @@
+"""Compares the symbolic run of a function with plain Python.
+
+The function is explored once. Then two things are checked:
+
+- Sound: for each sample of the inputs, some path allows what plain Python does.
+- Exact: a path that claims to be exact allows nothing else, for the samples and for an example of
+  its own.
+
+An *outcome* is the result together with the arguments after the call, or the class of an exception.
+This module needs a process in which `rewrite_imports` was called before it was imported.
+"""
+
+from __future__ import annotations
+
+import copy
+import inspect
+import sys
+from collections.abc import Callable, Iterator, Sequence
+from itertools import product
+from random import Random
+from typing import Any
+
+from model_check.proof.interpreter.terms import Sym, conjunction, conjuncts
+from model_check.proof.symbolic.concrete import ConcreteValues
+from model_check.proof.symbolic.execution import RUN, ArbitraryError, Path, Refused
+from model_check.proof.symbolic.formulas import unknowns_in
+from model_check.proof.symbolic.heap import built, described
+from model_check.proof.symbolic.prover import Prover
+from model_check.proof.symbolic.solver import Example, Solver
+from tests.proof.symbolic.inputs import INPUTS, bindings
+
+SAMPLES = 16
+"""The most samples for one function."""
+
+
+class Comparison:
+    """The paths of one function."""
+
+    def __init__(self, function: Callable[..., object]) -> None:
+        self._function = function
+        self._inputs = [INPUTS[name] for name in inspect.signature(function).parameters]
+        self._domain = conjunction(each.domain for each in self._inputs)
+        RUN.share([vars(sys.modules[function.__module__]), sys.modules])
+        self._solver = Solver()
+        RUN.prover = Prover()
+        self.paths = RUN.paths(self._domain, self._symbolic_outcome)
+
+    @property
+    def refusals(self) -> list[Refused]:
+        return [path.error for path in self.paths if isinstance(path.error, Refused)]
+
+    def differences(self, samples: int = SAMPLES) -> Iterator[str]:
+        """Each way in which the paths are not sound, or not exact. A refusal allows anything."""
+        combinations = list(product(*(each.samples for each in self._inputs)))
+        Random(0).shuffle(combinations)  # noqa: S311 - the same samples in every run
+        for arguments in combinations[:samples]:
+            yield from self._differences_for(arguments)
+        for path in self.paths:
+            if path.is_exact and not isinstance(path.error, Refused):
+                yield from self._differences_of(path)
+
+    def _symbolic_outcome(self) -> object:
+        arguments = [built(each.description) for each in self._inputs]
+        result = RUN.models.called(self._function, *arguments)
+        return described((result, *arguments))
+
+    def _plain_outcome(self, arguments: Sequence[Any]) -> object:
+        own = copy.deepcopy(arguments)
+        try:
+            return (self._function(*own), *own)
+        except Exception as error:
+            return type(error)
+
+    def _differences_for(self, arguments: Sequence[Any]) -> Iterator[str]:
+        outcome = self._plain_outcome(arguments)
+        pairs = zip(self._inputs, arguments, strict=True)
+        given = [pair for each, value in pairs for pair in bindings(each.description, value)]
+        is_allowed = False
+        for path in self.paths:
+            # A path that is not exact has many outcomes, so the solver is asked for this one.
+            wanted = [] if path.is_exact or path.error else [*bindings(path.value, outcome)]
+            if (example := self._example(path, given, wanted)) is None:
+                continue
+            if _has_outcome(path, example, outcome):
+                is_allowed = True
+            elif path.is_exact:
+                yield f"not exact: {arguments} gives {outcome}, not {_shown(path, example)}"
+        if not is_allowed:
+            yield f"not sound: {arguments} gives {outcome}, for which no path has an example"
+
+    def _differences_of(self, path: Path) -> Iterator[str]:
+        small = [each.is_small for each in self._inputs]
+        if example := self._solver.example(self._domain, [*path.conditions, *small]):
+            arguments = [ConcreteValues(example).make(each.description) for each in self._inputs]
+            outcome = self._plain_outcome(arguments)
+            if not _has_outcome(path, example, outcome):
+                yield f"not exact: {arguments} gives {outcome}, not {_shown(path, example)}"
+
+    def _example(
+        self, path: Path, given: list[tuple[Sym, int]], wanted: list[tuple[Sym, int]]
+    ) -> Example | None:
+        """Values for all unknowns of a path. Only those that it has made need the solver."""
+        inputs = Example(given)
+        conditions = conjuncts(conjunction([*path.conditions, *_equations(wanted)]))
+        closed = [each for each in conditions if not _has_own_unknown(each)]
+        if not all(map(inputs.value, closed)):
+            return None
+        if len(closed) == len(conditions) and not wanted:
+            return inputs
+        return self._solver.example(self._domain, [*conditions, *_equations(given)])
+
+
+def _has_own_unknown(formula: Sym) -> bool:
+    """Whether a formula has an unknown of `Execution.fresh`."""
+    return any(each.name.startswith("#") for each in unknowns_in(formula))
+
+
+def _equations(pairs: list[tuple[Sym, int]]) -> Iterator[Sym]:
+    for term, value in pairs:
+        yield (term if value else ~term) if term.is_bool else term.equals(value)
+
+
+def _has_outcome(path: Path, example: Example, outcome: object) -> bool:
+    if isinstance(path.error, Refused):
+        return True
+    if isinstance(outcome, type):
+        return type(path.error) in (outcome, ArbitraryError)
+    return path.error is None and ConcreteValues(example).matches(path.value, outcome)
+
+
+def _shown(path: Path, example: Example) -> str:
+    return repr(path.error or ConcreteValues(example).make(path.value))

@@ -1,0 +1,123 @@
+"""The inputs of the functions in `programs`, as unknowns and as plain values.
+
+Import this after `rewrite_imports`, since it imports the classes of the records.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from itertools import product
+from typing import Any, NamedTuple
+
+from model_check.proof.interpreter.terms import TRUE, Sym, term_of
+from model_check.proof.symbolic.descriptions import (
+    Compound,
+    Constant,
+    Description,
+    Integer,
+    OneOf,
+    Rows,
+    Subset,
+    code_of,
+    with_codes,
+    with_terms,
+)
+from model_check.proof.symbolic.formulas import POSITION, always, at, unknown, within
+from model_check.proof.symbolic.objects import contents
+from tests.proof.symbolic.programs.records import Draft, Record, Role
+
+SERVERS = (1, 2, 3)
+
+
+class Input(NamedTuple):
+    """One parameter."""
+
+    description: Description
+    samples: Sequence[Any]
+    domain: Sym = TRUE
+    """What holds of its unknowns."""
+    is_small: Sym = TRUE
+    """Whether plain Python can loop over it."""
+
+
+def _integer(name: str) -> Input:
+    term = unknown(name)()
+    samples = (-4, -2, -1, 0, 1, 2, 3, 4, 7)
+    return Input(Integer(term), samples, is_small=(term >= -300) & (term <= 300))
+
+
+def _one_of(name: str, *values: object) -> Input:
+    one_of = OneOf(unknown(name)(), with_codes(map(Constant, values)))
+    return Input(one_of, values, one_of.domain)
+
+
+def _text() -> Input:
+    one_of = OneOf(unknown("text")(), (), may_be_text=True)
+    return Input(one_of, ("", "x", "y", "12", "leader"), one_of.domain)
+
+
+def _records(name: str, kind: type) -> Input:
+    length = unknown(f"{name} length")()
+    term = Integer(unknown(f"{name} term", 1)(POSITION))
+    command = OneOf(unknown(f"{name} command", 1)(POSITION), (), may_be_text=True)
+    rows = Rows(length, (Compound(kind, ("term", "command"), (term, command)),))
+    terms = ("", "1", "2", "12", "11", "31", "123", "212", "330", "1122", "3102", "11223")
+    samples = [[kind(int(it), "xyx"[place % 3]) for place, it in enumerate(each)] for each in terms]
+    domain = (length >= 0) & always(within(POSITION, length).implies(command.domain))
+    return Input(Compound(list, (), (rows,)), samples, domain, is_small=length <= 8)
+
+
+def _subset(name: str, kind: type) -> Input:
+    has = tuple(unknown(f"{name} has {each}", is_bool=True)() for each in SERVERS)
+    members = [
+        [server for server, is_in in zip(SERVERS, flags, strict=True) if is_in]
+        for flags in product((False, True), repeat=len(SERVERS))
+    ]
+    if kind is not dict:
+        samples = [kind(each[::-1]) for each in members]
+        return Input(Subset(kind, SERVERS, has), samples)
+    values = tuple(Integer(unknown(f"{name} of {each}")()) for each in SERVERS)
+    samples = [{server: server * len(each) % 4 for server in each} for each in members]
+    return Input(Subset(dict, SERVERS, has, values), samples)
+
+
+INPUTS = {
+    "a": _integer("a"),
+    "b": _integer("b"),
+    "text": _text(),
+    "flag": _one_of("flag", False, True),
+    "vote": _one_of("vote", None, 1, 2),
+    "role": _one_of("role", *Role),
+    "log": _records("log", Record),
+    "drafts": _records("drafts", Draft),
+    "votes": _subset("votes", set),
+    "voters": _subset("voters", list),
+    "acks": _subset("acks", dict),
+}
+
+
+def bindings(description: Description, value: Any) -> Iterator[tuple[Sym, int]]:
+    """The values that terms must have if a description is to fit a plain value. Parts whose
+    structure differs, and lists with several `Rows`, give none."""
+    match description:
+        case Integer(term) if type(value) is int:
+            yield term, value
+        case OneOf(code, options):
+            codes = {option: number for number, option in options}
+            yield code, codes.get(Constant(value), code_of(Constant(value)))
+        case Subset(kind, keys, has, parts) if type(value) is kind:
+            yield from zip(has, (key in value for key in keys), strict=True)
+            for key, part in zip(keys, parts, strict=False):
+                yield from bindings(part, value[key]) if key in value else ()
+        case Compound(parts=(Rows(length, (form,)),)) if isinstance(value, list | tuple):
+            yield length, len(value)
+            for position, element in enumerate(value):
+                yield from bindings(_element(form, position), element)
+        case Compound(parts=parts) if not any(isinstance(each, Rows) for each in parts):
+            found = contents(value)
+            for part, own in zip(parts, found.values if found else (), strict=False):
+                yield from bindings(part, own)
+
+
+def _element(form: Description, position: int) -> Description:
+    return with_terms(form, lambda term: at(term, term_of(position)))

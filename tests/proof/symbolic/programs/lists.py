@@ -1,0 +1,144 @@
+"""Lists of unknown length, outside loops."""
+
+from __future__ import annotations
+
+import bisect
+from collections import deque
+
+from tests.proof.symbolic.programs.records import Draft, Log, Record
+
+
+def length_and_truth(log: Log) -> object:
+    return len(log), bool(log), log[-1].term if log else 0
+
+
+def index(a: int, log: Log) -> object:
+    return log[a]
+
+
+def index_of_a_known_list(a: int, b: int) -> object:
+    return [b, 5, b + 1][a], ("x", None, 2.5)[a]
+
+
+def slice_between(a: int, b: int, log: Log) -> object:
+    return log[a:b]
+
+
+def slices_to_the_ends(a: int, log: Log) -> object:
+    return log[:a], log[a:], log[-2:]
+
+
+def slice_of_a_slice(a: int, log: Log) -> object:
+    return log[1:][:a][-1]
+
+
+def slice_of_a_known_list(a: int, b: int) -> object:
+    return [10, 20, 30][a:b]
+
+
+def reversal(a: int, log: Log) -> object:
+    log.append(Record(a, "new"))
+    backwards = log[::-1]
+    log.reverse()
+    return backwards[1:]
+
+
+def concatenation(a: int, log: Log) -> object:
+    return [Record(0, "first"), *log[:a]] + log + [Record(a, "last")]  # noqa: RUF005
+
+
+def elements_of_several_forms(a: int, log: Log) -> object:
+    return [None, *log, a][a]
+
+
+def truncation(a: int, log: Log, text: str) -> None:
+    del log[a:]
+    log.append(Record(a, text))
+
+
+def assignment_to_an_index(a: int, log: Log) -> None:
+    log[a] = Record(9, "new")
+
+
+def assignment_to_a_slice(a: int, b: int, log: Log) -> None:
+    log[a:b] = log[:1]
+
+
+def deletion(a: int, log: Log) -> None:
+    del log[a]
+
+
+def insertion(a: int, log: Log) -> None:
+    log.insert(a, Record(9, "new"))
+
+
+def pops(a: int, log: Log) -> object:
+    return log.pop(), log.pop(a)
+
+
+def extension_by_itself(log: Log) -> None:
+    log.extend(log)
+    log += log[:1]
+
+
+def alias_sees_changes(a: int, log: Log) -> object:
+    alias, copy = log, log.copy()
+    alias += [Record(a, "new")]
+    copy.clear()
+    return alias, copy, alias is log, copy is log
+
+
+def empty_list_takes_any_length(log: Log) -> object:
+    inner: Log = []
+    outer = {"inner": inner}
+    inner.extend(log)
+    return outer
+
+
+def equality(a: int, log: Log) -> object:
+    return log[:a] == log[-a:]
+
+
+def tuples(a: int, log: Log) -> object:
+    entries = before = tuple(log)
+    entries += (Record(a, "new"),)
+    return before, entries[a:], isinstance(entries, tuple)
+
+
+def list_plus_tuple(log: Log) -> object:
+    return log + tuple(log)  # type: ignore[operator]
+
+
+def unpacking(log: Log) -> object:
+    first, second = log
+    return second, first
+
+
+def queue(a: int, log: Log) -> object:
+    waiting = deque(log)
+    waiting.appendleft(Record(a, "new"))
+    return waiting.pop(), waiting.popleft(), list(waiting)
+
+
+def membership(a: int, log: Log) -> object:
+    return Record(a, "x") in log
+
+
+def position_and_removal(log: Log) -> object:
+    position = log.index(Record(2, "y"))
+    log.remove(Record(1, "x"))
+    return position
+
+
+def bisection(a: int, log: Log) -> object:
+    return bisect.bisect_left(log, a, key=lambda it: it.term)
+
+
+def new_element_stays_mutable(a: int, drafts: list[Draft]) -> None:
+    draft = Draft(0, "new")
+    drafts.append(draft)
+    draft.term = a
+
+
+def identity_of_elements(a: int, drafts: list[Draft]) -> object:
+    return drafts[a] is drafts[-1]

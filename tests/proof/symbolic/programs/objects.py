@@ -1,0 +1,221 @@
+"""Classes, closures, copies, patterns and exceptions."""
+
+from __future__ import annotations
+
+import contextlib
+import copy
+import dataclasses
+import functools
+import threading
+from collections import defaultdict
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from typing import Any, NamedTuple
+
+from tests.proof.symbolic.programs.records import Draft, Log, Record
+
+
+@dataclass
+class Server:
+    term: int
+    log: Log = field(default_factory=list)
+
+    def __len__(self) -> int:
+        return len(self.log)
+
+    @property
+    def last_term(self) -> int:
+        return self.log[-1].term if self else 0
+
+    def advance(self, by: int) -> None:
+        self.term += by
+
+
+class Leader(Server):
+    def advance(self, by: int) -> None:
+        for _ in range(2):
+            super().advance(by)
+
+
+@dataclass(frozen=True, order=True, slots=True)
+class Position:
+    term: int
+    index: int
+
+
+class Pair(NamedTuple):
+    first: int
+    second: int
+
+
+def methods_and_properties(a: int, log: Log) -> object:
+    server = Server(a)
+    server.log += log
+    server.advance(server.last_term)
+    return server, len(server)
+
+
+def class_by_a_condition(a: int, flag: bool) -> object:
+    server = (Leader if flag else Server)(1)
+    server.advance(a)
+    return server
+
+
+def change_of_class(a: int, b: int) -> object:
+    server = Server(0)
+    for term in (a, b, a + b):
+        if term > 1:
+            server.__class__ = Leader
+        server.advance(1)
+    return server
+
+
+def aliases_after_a_merge(a: int, b: int) -> object:
+    one, other = Server(0), Server(0)
+    chosen = one
+    for term in (a, b, a - b):
+        if term > 0:
+            chosen = other if chosen is one else one
+        chosen.term += 1
+    return one, other, chosen
+
+
+def generated_comparisons(a: int, b: int) -> object:
+    return Position(a, b) < Position(1, 2), Position(a, 1) == Position(1, b)
+
+
+def replacement(a: int, log: Log) -> object:
+    return dataclasses.replace(log[0], term=a), Pair(a, 0)._replace(second=a + 1)
+
+
+def frozen_dataclass(a: int, log: Log) -> None:
+    log[0].term = a  # type: ignore[misc]
+
+
+def attributes_by_name(a: int) -> object:
+    server = Server(a)
+    setattr(server, "extra", getattr(server, "missing", a + 1))  # noqa: B010
+    return hasattr(server, "extra"), dict(vars(server))
+
+
+def copies(a: int, log: Log) -> object:
+    server = Server(a, log)
+    shallow, deep = copy.copy(server), copy.deepcopy(server)
+    server.log.append(Record(a, "new"))
+    server.term += 1
+    return shallow, deep
+
+
+def copy_of_an_element_is_mutable(a: int, drafts: list[Draft]) -> None:
+    draft = copy.copy(drafts[0])
+    draft.term = a
+    drafts[0] = draft
+
+
+def as_dict_and_tuple(a: int, log: Log) -> object:
+    return dataclasses.asdict(Server(a, log)), dataclasses.astuple(Position(a, 1))
+
+
+def closure(a: int, log: Log) -> object:
+    def note() -> None:
+        nonlocal a
+        a += 2
+
+    for _ in log:
+        note()
+    return a
+
+
+def closure_sees_the_last_value(a: int) -> object:
+    readers = []
+    for term in (a, a + 1):
+        readers.append(lambda: term)  # noqa: B023, PERF401
+    return [read() for read in readers]
+
+
+def partial_and_keywords(a: int, b: int) -> object:
+    def weighted(*values: int, factor: int = 1, **named: int) -> int:
+        return factor * sum(values) + named["offset"]
+
+    return functools.partial(weighted, a, factor=3)(*[b, 1], **{"offset": b})  # noqa: PIE804
+
+
+def recursion(a: int) -> object:
+    def depth(left: int) -> int:
+        return 0 if left <= 0 else 1 + depth(left - 1)
+
+    return depth(min(a, 3))
+
+
+def default_dict(a: int, vote: int | None) -> object:
+    terms: defaultdict[int | None, list[int]] = defaultdict(list)
+    terms[vote].append(a)
+    terms[1].append(0)
+    return dict(terms)
+
+
+def match_on_classes(a: int, log: Log) -> object:
+    match log[a] if a >= 0 else Pair(a, 1):
+        case Record(1, "x"):
+            return "first"
+        case Record(term=term):
+            return term
+        case (-1, second):
+            return second
+    return None
+
+
+def match_on_containers(a: int, flag: bool) -> object:
+    message: dict[str, Any] = {"ok": flag, "terms": [a, 2, 3]}
+    match message:
+        case {"ok": True, "terms": [1, *rest]}:
+            return rest
+        case {"ok": False, **others}:
+            return others
+    return None
+
+
+def try_with_all_clauses(a: int, log: Log) -> object:
+    steps = []
+    try:
+        steps.append(log[a].term)
+    except KeyError:
+        steps.append(-1)
+    except (ValueError, IndexError):
+        steps.append(-2)
+    else:
+        steps.append(-3)
+    finally:
+        steps.append(-4)
+    return steps
+
+
+def bare_except(a: int) -> object:
+    try:
+        assert a > 0, f"{a} is too small"
+    except:  # noqa: E722
+        return None
+    return a
+
+
+def suppression(a: int, log: Log) -> object:
+    with threading.Lock(), contextlib.suppress(IndexError):
+        a = log[a].term
+    return a
+
+
+@contextlib.contextmanager
+def _raised_term(server: Server) -> Iterator[int]:
+    server.term += 10
+    try:
+        yield server.term
+    finally:
+        server.term -= 1
+
+
+def context_manager(a: int) -> object:
+    server = Server(a)
+    with _raised_term(server) as term:
+        if term > 11:
+            return server
+    return term, server

@@ -1,0 +1,205 @@
+"""Functions that the engine cannot follow. A comment marks the line that each refusal must name."""
+
+from __future__ import annotations
+
+import ctypes
+import functools
+import heapq
+import itertools
+import os
+import pickle
+from collections.abc import Callable
+from typing import Any, ClassVar
+
+from tests.proof.symbolic.programs.records import Draft, Log, Record
+
+COUNT = 0
+SEEN: list[int] = []
+TERMS: dict[str, int] = {}
+NUMBERS = iter(range(10**6))
+
+
+class Registry:
+    count = 0
+    terms: ClassVar[set[int]] = set()
+
+
+def assigned_global(a: int) -> None:
+    global COUNT
+    COUNT = a  # refused
+
+
+def global_list(a: int) -> None:
+    SEEN.append(a)  # refused
+
+
+def global_list_by_an_alias(a: int) -> None:
+    alias = SEEN
+    alias += [a]  # refused
+
+
+def global_list_in_a_callback(log: Log) -> object:
+    return list(map(SEEN.append, [len(log)]))  # refused
+
+
+def global_dict(a: int) -> None:
+    TERMS["last"] = a  # refused
+
+
+def global_dict_by_its_class(a: int) -> None:
+    dict.update(TERMS, last=a)  # refused
+
+
+def global_iterator() -> object:
+    return next(NUMBERS)  # refused
+
+
+def class_attribute() -> None:
+    Registry.count += 1  # refused
+
+
+def class_attribute_by_an_instance() -> None:
+    Registry().terms.add(1)  # refused
+
+
+def class_attribute_by_name(a: int) -> None:
+    setattr(Registry, "count", a)  # noqa: B010  # refused
+
+
+def _remember(term: int, seen: list[int] = []) -> None:  # noqa: B006
+    seen.append(term)  # refused
+
+
+def default_argument(a: int) -> None:
+    _remember(a)
+
+
+def _counter() -> Callable[[], None]:
+    count = 0
+
+    def increase() -> None:
+        nonlocal count
+        count += 1  # refused
+
+    return increase
+
+
+_INCREASE = _counter()
+
+
+def variable_of_a_global_closure() -> None:
+    _INCREASE()
+
+
+@functools.cache
+def _doubled(term: int) -> int:
+    return 2 * term
+
+
+def cache(a: int) -> object:
+    return _doubled(a)  # refused
+
+
+def changed_entry(a: int, drafts: list[Draft]) -> None:
+    drafts[0].term = a  # refused
+
+
+def changed_entry_in_a_loop(drafts: list[Draft]) -> None:
+    for draft in drafts:
+        draft.term += 1  # refused
+
+
+def changed_entry_by_its_dict(a: int, drafts: list[Draft]) -> None:
+    vars(drafts[0])["term"] = a  # refused
+
+
+def changed_entry_after_it_was_appended(a: int, drafts: list[Draft]) -> object:
+    draft = Draft(0, "new")
+    drafts.append(draft)
+    found = drafts[a]
+    draft.term = 1  # refused
+    return found.term
+
+
+def changed_frozen_entry(a: int, log: Log) -> None:
+    object.__setattr__(log[0], "term", a)  # refused
+
+
+def lists_within_a_list(a: int, log: Log) -> object:
+    return [log, *log][a]  # refused
+
+
+def sorting_of_unknown_length(log: Log) -> object:
+    return sorted(record.term for record in log)  # refused
+
+
+def slice_with_a_step(log: Log) -> object:
+    return log[::2]  # refused
+
+
+def number_as_a_key(a: int) -> object:
+    return {a: 1}  # refused
+
+
+def text_as_a_member(text: str) -> object:
+    return {text}  # refused
+
+
+def resumed_generator(log: Log) -> object:
+    records = iter(log)
+    next(records)
+    return next(records)  # refused
+
+
+def function_in_c(a: int) -> None:
+    heapq.heappush([1], a)  # refused
+
+
+def class_in_c(log: Log) -> object:
+    return itertools.groupby(log)  # refused
+
+
+def foreign_function(a: int) -> object:
+    return ctypes.c_int(a)  # refused
+
+
+def file() -> None:
+    with open(os.devnull, encoding="utf-8"):  # refused
+        pass
+
+
+def environment() -> object:
+    return os.getenv("HOME")  # refused
+
+
+def evaluated_text(text: str) -> object:
+    return eval(text)  # noqa: S307  # refused
+
+
+def unpickled_text(text: str) -> object:
+    return pickle.loads(text.encode())  # noqa: S301  # refused
+
+
+def variables_by_name() -> object:
+    return globals()  # refused
+
+
+class Counting:
+    def __init__(self) -> None:
+        self.shown = 0
+
+    def __repr__(self) -> str:
+        self.shown += 1  # refused
+        return "counting"
+
+
+def effect_of_showing() -> None:
+    print(Counting())
+
+
+def pattern_on_unfollowed_data(text: str) -> object:
+    parts: Any = text.split()
+    match parts:
+        case [first, _]:  # refused
+            return Record(0, first)
+    return None

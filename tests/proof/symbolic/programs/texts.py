@@ -1,0 +1,97 @@
+"""Strings, and the encodings of messages."""
+
+from __future__ import annotations
+
+import ast
+import base64
+import json
+import logging
+import pickle
+from dataclasses import asdict
+
+from tests.proof.symbolic.programs.records import Log, Record, Role
+
+# ruff: noqa: S301, S307 - they decode what was just encoded
+
+LOGGER = logging.getLogger(__name__)
+
+
+def comparisons(log: Log, text: str) -> object:
+    return text == "x", text in ("y", "12"), bool(text), text != log[0].command
+
+
+def lookup(text: str) -> object:
+    return {"x": 1, "leader": 2}[text]
+
+
+def match_on_a_string(text: str) -> object:
+    match text:
+        case "x" | "y":
+            return 1
+        case str():
+            return text
+
+
+def methods(text: str) -> object:
+    return bool(text.startswith("x")), text.upper() == "X", "e" in text, len(text)
+
+
+def parsing(text: str) -> object:
+    try:
+        return int(text)
+    except ValueError:
+        return None
+
+
+def formatted_numbers(a: int) -> object:
+    return f"term {a}" == "term 1", "%d" % a == "2", "{:02}".format(a) == "03"  # noqa: UP031, UP032
+
+
+def formatted_choices(role: Role, vote: int | None) -> object:
+    return f"{role.value} for {vote!r:>4}", str(vote), "-".join([role.name, "x"])
+
+
+def number_as_text(a: int, b: int) -> object:
+    return str(a), int(f"{a}"), str(a) == str(b)
+
+
+def logging_changes_nothing(a: int, log: Log) -> object:
+    LOGGER.debug("term %d, log %r", a, log)
+    return a
+
+
+def json_round_trip(a: int, log: Log, vote: int | None) -> object:
+    message = {"term": a, "vote": vote, "log": [asdict(each) for each in log]}
+    return json.loads(json.dumps(message).encode())
+
+
+def json_changes_keys_and_tuples(a: int, text: str) -> object:
+    return json.loads(json.dumps({2: (a, text), 1: {None: True}}, sort_keys=True))
+
+
+def json_with_hooks(log: Log) -> object:
+    return json.loads(json.dumps(log, default=asdict), object_hook=lambda it: Record(**it))
+
+
+def json_lacks_sets(a: int) -> object:
+    return json.dumps([a, {1}])
+
+
+def json_is_a_snapshot(a: int, log: Log) -> object:
+    terms = [each.term for each in log]
+    stored = json.dumps(terms)
+    del terms[a:]
+    return stored, stored == json.dumps(terms)
+
+
+def pickle_round_trip(log: Log, role: Role) -> object:
+    payload = base64.b64encode(pickle.dumps((role, log))).decode()
+    return pickle.loads(base64.b64decode(payload))
+
+
+def pickle_as_hex(a: int) -> object:
+    return pickle.loads(bytes.fromhex(pickle.dumps({"term": a}).hex()))
+
+
+def repr_round_trip(a: int, log: Log, text: str) -> object:
+    return repr(log), eval(repr((a, log))), ast.literal_eval(repr([a, text]))

@@ -1,0 +1,61 @@
+"""The symbolic run agrees with plain Python on the functions of `programs`, or refuses them.
+
+`rewrite_imports` changes a process for good, so the functions run in a process of their own.
+"""
+
+from __future__ import annotations
+
+import importlib
+import inspect
+import linecache
+import multiprocessing
+
+import pytest
+
+from model_check.proof.symbolic.importing import rewrite_imports
+from tests.proof.symbolic import programs, worker
+
+pytestmark = pytest.mark.expensive
+
+
+def functions_of(*modules):
+    """The module and the name of each test case."""
+    for name in modules:
+        module = importlib.import_module(f"{programs.__name__}.{name}")
+        for key, function in vars(module).items():
+            is_own = inspect.isfunction(function) and function.__module__ == module.__name__
+            if is_own and not key.startswith("_"):
+                yield name, key
+
+
+@pytest.fixture(scope="module")
+def in_worker():
+    with multiprocessing.get_context("spawn").Pool(1, rewrite_imports) as pool:
+        yield lambda function, *arguments: pool.apply_async(function, arguments).get(timeout=300)
+
+
+@pytest.mark.parametrize(("module", "name"), list(functions_of(*programs.FOLLOWED)))
+def test_the_paths_are_sound_and_exact(in_worker, module, name):
+    refusals, differences = in_worker(worker.compared, module, name)
+    assert refusals == []
+    assert differences == []
+
+
+@pytest.mark.parametrize("name", [name for _, name in functions_of("refused")])
+def test_a_refusal_names_the_line(in_worker, name):
+    places = in_worker(worker.refused_places, name)
+    assert places
+    assert all(linecache.getline(*place).endswith("# refused\n") for place in places)
+
+
+@pytest.mark.parametrize(
+    ("fault", "name", "expected"),
+    [
+        ("a lost path", "comparisons", "not sound"),
+        ("a lost condition", "comparisons", "not exact"),
+        ("a wrong number", "linear_arithmetic", "not sound"),
+    ],
+)
+def test_the_comparison_notices_a_fault_in_the_paths(in_worker, fault, name, expected):
+    differences = in_worker(worker.compared_with_fault, name, fault)
+    assert any(each.startswith(expected) for each in differences)

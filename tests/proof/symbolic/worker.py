@@ -1,0 +1,43 @@
+"""What `test_against_python` runs in its process with rewritten imports.
+
+That process imports this module after it has begun to rewrite. So the classes of `programs`, which
+`differential` imports, are rewritten too.
+"""
+
+from __future__ import annotations
+
+import importlib
+
+from model_check.proof.symbolic.descriptions import with_terms
+from model_check.proof.symbolic.execution import Place
+from tests.proof.symbolic import programs
+from tests.proof.symbolic.differential import Comparison
+
+
+def _comparison(module: str, name: str) -> Comparison:
+    return Comparison(getattr(importlib.import_module(f"{programs.__name__}.{module}"), name))
+
+
+def compared(module: str, name: str) -> tuple[list[str], list[str]]:
+    """The refusals of a function, and its differences from plain Python."""
+    comparison = _comparison(module, name)
+    refusals = [f"{each.what} at {each.place}" for each in comparison.refusals]
+    return refusals, list(comparison.differences())
+
+
+def refused_places(name: str) -> list[Place | None]:
+    """The lines at which a function of `programs.refused` is refused."""
+    return [each.place for each in _comparison("refused", name).refusals]
+
+
+def compared_with_fault(name: str, fault: str) -> list[str]:
+    """The differences of a function of `programs.scalars`, after a fault is put into its paths."""
+    comparison = _comparison("scalars", name)
+    first = comparison.paths[0]
+    if fault == "a lost path":
+        del comparison.paths[1:]
+    elif fault == "a lost condition":
+        first.decisions.clear()
+    else:
+        first.value = with_terms(first.value, lambda term: term + 1)
+    return list(comparison.differences())
