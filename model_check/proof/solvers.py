@@ -166,6 +166,7 @@ class IncrementalZ3:
         self._solver.set("arith.solver", 2)  # the older one is the faster here
         self._context = self._solver.ctx.ref()
         self._parser = z3.ParserContext(self._solver.ctx)
+        self._model: Any = None
         self._parsed: list[Any] = []
         """It keeps the terms alive."""
         self.push, self.pop = self._solver.push, self._solver.pop
@@ -190,6 +191,7 @@ class IncrementalZ3:
         z3 = self._z3
         given = (z3.Ast * len(assumptions))(*assumptions)
         solver = self._solver.solver
+        self._model = None
         answer = z3.Z3_solver_check_assumptions(self._context, solver, len(given), given)
         return {1: "sat", -1: "unsat"}.get(answer, "unknown")
 
@@ -203,7 +205,9 @@ class IncrementalZ3:
     def values(self, terms: Sequence[Any]) -> list[int]:
         """The values of some of `terms` after ``sat``; 1 and 0 for true and false."""
         z3, context = self._z3, self._context
-        model = self._solver.model()
+        if self._model is None:
+            self._model = self._solver.model()
+        model = self._model
         result = (z3.Ast * 1)()
         found = []
         for term in terms:

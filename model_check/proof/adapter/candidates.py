@@ -230,10 +230,8 @@ def _of_evidence(shape: Shape, numbers: list[Leaf], evidence: Evidence) -> Itera
     vote_count = weighted_sum(0, ((indicator(each), 1) for each in evidence.votes.values()))
     applying = [Leaf(each, None) for each in (*evidence.of_applying, evidence.ever_applied)]
     for own in numbers:
-        # A list by server has no ranks, so any of its elements may be about any server.
-        is_listed = own.term.op == "apply" and own.term.data.name.endswith("]")
         for rank, index in evidence.acknowledged.items():
-            if own.rank == rank or (own.rank is None and is_listed):
+            if own.rank == rank:
                 yield _at_most(own, Leaf(index, rank))
                 yield [Candidate((own.is_there & (own.term > 0)).implies(evidence.votes[rank]))]
         if own.rank is None:

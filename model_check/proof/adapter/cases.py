@@ -112,7 +112,9 @@ def step_paths(subject: Subject, case: Case, assumed: Sym) -> list[Path]:
         server = built(case.shape.description)
         return take_step(subject, server, case.event, *map(built, case.arguments))
 
-    return _paths(assumed, step, (case.shape.signature, case.arrival and case.arrival.shape.signature))
+    return _paths(
+        assumed, step, (case.shape.signature, case.arrival and case.arrival.shape.signature)
+    )
 
 
 class Shown(NamedTuple):

@@ -20,7 +20,12 @@ from math import isqrt
 from operator import not_
 
 from model_check.proof.adapter import cases
-from model_check.proof.adapter.candidates import Candidate, Invariant, message_invariant, state_invariant
+from model_check.proof.adapter.candidates import (
+    Candidate,
+    Invariant,
+    message_invariant,
+    state_invariant,
+)
 from model_check.proof.adapter.cases import Arrival, Case, Shown
 from model_check.proof.adapter.goals import (
     StepGoals,
@@ -50,6 +55,7 @@ ROUNDS = 2
 """The rounds of instances for a question on an invariant."""
 MOST_SHAPES = 80
 """For one server."""
+LONGEST_SAMPLE = 16
 SAMPLING = 6
 """Of n states in one role, or messages of one kind, the square root of so many n are tried."""
 
@@ -82,7 +88,9 @@ class _Explored(Generic[_Key, _Result]):
     def __init__(self) -> None:
         self._results: dict[_Key, tuple[frozenset[Sym], _Result]] = {}
 
-    def result(self, key: _Key, parts: tuple[Sym, ...], explore: Callable[[Sym], _Result]) -> _Result:
+    def result(
+        self, key: _Key, parts: tuple[Sym, ...], explore: Callable[[Sym], _Result]
+    ) -> _Result:
         """The result of ``explore`` for the conjunction of ``parts``."""
         assumed, given = _joined(parts)
         known = self._results.get(key)
@@ -222,9 +230,13 @@ class Induction:
             for name, value, holder, own_role in values:
                 seen[name, own_role] += 1
                 # Ever fewer samples of a kind are tried, since they have ever less to show.
-                if isqrt(seen[name, own_role] * SAMPLING) > isqrt((seen[name, own_role] - 1) * SAMPLING):
+                if isqrt(seen[name, own_role] * SAMPLING) > isqrt(
+                    (seen[name, own_role] - 1) * SAMPLING
+                ):
                     for each in generalised(self._layout, name, value, holder):
-                        _weaken_by_sample(self.invariant(each.shape, holder if own_role else None), each)
+                        _weaken_by_sample(
+                            self.invariant(each.shape, holder if own_role else None), each
+                        )
 
     def _of_message(self, node: int, sent: SentMessage) -> list[Generalised]:
         if sent.destination not in self.shapes:  # it is checked, but never delivered
@@ -307,7 +319,9 @@ class Induction:
         result: StepResult | None = path.value
         if result is None or (node, "self", result.server) not in self._general:
             return False
-        return all((it.destination, _name_of(it), it.description) in self._general for it in result.sent)
+        return all(
+            (it.destination, _name_of(it), it.description) in self._general for it in result.sent
+        )
 
     def _received(self, case: Case, before: Shown) -> tuple[MessageView | None, tuple[Sym, ...]]:
         """The message of a case, and all that holds of its event."""
@@ -410,7 +424,13 @@ class Induction:
                 if answer == "unsat":
                     break
                 if answer == "unknown":
-                    invariant.weaken({it for it in goals if not prover.proves(assumed, conditions, goals[it], ROUNDS)})
+                    invariant.weaken(
+                        {
+                            it
+                            for it in goals
+                            if not prover.proves(assumed, conditions, goals[it], ROUNDS)
+                        }
+                    )
                     continue
                 # The same model may also refute the weaker candidates that take their place.
                 while broken := {*compress(goals, map(not_, prover.values([*goals.values()])))}:
@@ -436,6 +456,9 @@ def _event_of(transition: Transition, message: MessageView | None) -> str:
 
 
 def _weaken_by_sample(invariant: Invariant, sample: Generalised) -> None:
+    lengths = (sample.binding[table.length.data] for table in sample.shape.tables)
+    if any(Example(()).value(each) > LONGEST_SAMPLE for each in lengths):
+        return
     example = Example(_values_in(sample))
     known = sample.binding.keys()
     while True:

@@ -44,6 +44,7 @@ COMMAND = re.compile(r"v\d+")
 """The commands of the random runs."""
 _MOST_CONSTANTS = 8
 _MOST_KEY_SETS = 8
+_ENOUGH_SIGHTINGS = 20
 _LISTS = (list, tuple, deque)
 
 
@@ -79,6 +80,10 @@ class Field:
     """The roles that a symbolic value has called for."""
     kinds: set[type | None] = field(default_factory=set)
     holds_only_servers: bool = True
+    sightings: int = 0
+    is_of_message: bool = False
+    is_route: bool = True
+    """Whether it has always named the sender or the receiver of its message."""
     is_by_server: bool = False
     is_sorted: bool = True
     forms: Rows = NO_ROWS
@@ -200,7 +205,6 @@ class Layout:
             for own, before in touched.values():
                 self._settle(own)
                 self.version += _signature(own) != before
-                if _signature(own) != before: __import__('os').environ.get('DBG') and print('WIDEN',[k for k,v in self.fields.items() if v is own],str(before)[:150],str(_signature(own))[:150],file=__import__('sys').stderr)
 
     def settle(self) -> None:
         """End the random runs, and give each field its role."""
@@ -248,6 +252,10 @@ class Layout:
             own.by_owner[sighting.owner].add(value)
         if value.value is not None:
             own.example = value
+            own.sightings += not self._is_settled
+        if isinstance(sighting.owner, tuple):
+            own.is_of_message = True
+            own.is_route &= value.value is None or self.names.node_of(value.value) in sighting.owner
 
     def _learn_container(self, own: Field, value: Compound | Subset, sighting: _Sighting) -> None:
         if isinstance(value, Subset):
@@ -304,11 +312,20 @@ class Layout:
         is_tally = not own.is_by_server and not own.kinds.isdisjoint((Counter, defaultdict))
         return Role.OPAQUE if own.variety > (1 if is_tally else _MOST_KEY_SETS) else Role.KNOWN
 
+    def _of_message(self, own: Field, values: list[object]) -> Role:
+        """The role of a message's field that has had only constants."""
+        if float in own.kinds or (int not in own.kinds and own.variety > _MOST_CONSTANTS):
+            return Role.OPAQUE
+        is_fixed = len(values) == 1 and own.sightings > _ENOUGH_SIGHTINGS
+        return Role.INTEGER if int in own.kinds and not (own.is_route or is_fixed) else Role.KNOWN
+
     def _of_constants(self, own: Field) -> Role:
         for role in (Role.OPAQUE, Role.TEXT, Role.INTEGER):
             if role in own.forced:
                 return role
         values = [each.value for each in own.values]
+        if own.is_of_message:
+            return self._of_message(own, values)
         if own.variety <= 1 or not all(map(is_option, values)):
             return Role.KNOWN
         if len(values) <= 4 and all(len(roles) == 1 for roles in own.values.values()):

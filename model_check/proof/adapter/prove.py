@@ -42,7 +42,9 @@ def prove_sizes(
     Raises:
         NotAnAdapterServer: if that command serves no plain `AdapterServer`.
     """
-    gc.set_threshold(200_000, 50, 1_000)  # most objects are terms, which live as long as the process
+    gc.set_threshold(
+        200_000, 50, 1_000
+    )  # most objects are terms, which live as long as the process
     adapter = served_adapter(arguments)
     for size in sizes:
         start = time.process_time()

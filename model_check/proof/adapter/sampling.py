@@ -38,6 +38,7 @@ def samples(subject: Subject, initial: Mapping[int, Description]) -> Iterator[Sa
             yield from _RandomRun(subject, initial, RUN.chance).steps()
         finally:
             RUN.chance = None
+            RUN.sampled_texts.clear()
 
 
 class _RandomRun:
@@ -103,8 +104,10 @@ class _RandomRun:
             return self._delivery()
         if event not in self._subject.events:
             return self._delivery() if self._in_flight else (node, "election_timeout")
+        command = f"v{next(self._commands)}"
+        RUN.sampled_texts.add(command)
         arguments = {
-            "propose": [f"v{next(self._commands)}"],
+            "propose": [command],
             "compact": [max(self._commits[node], 1)],
             "transfer": [chance.choice(self._subject.nodes)],
         }

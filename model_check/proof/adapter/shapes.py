@@ -12,7 +12,15 @@ from dataclasses import dataclass, field, replace
 from functools import reduce
 from typing import NamedTuple
 
-from model_check.proof.adapter.layout import Field, Layout, Role, as_form, labels_of, resolved
+from model_check.proof.adapter.layout import (
+    Field,
+    Layout,
+    Role,
+    as_form,
+    is_list,
+    labels_of,
+    resolved,
+)
 from model_check.proof.interpreter.terms import (
     FALSE,
     ONE,
@@ -205,13 +213,31 @@ class _Generaliser:
         return value
 
     def _places(self, value: Compound | Subset, place: _Place) -> Iterator[_Place]:
-        fields = self._layout.parts_of(place.field, value)
+        fields = [*self._layout.parts_of(place.field, value)]
+        listed = self._servers_of_list(value, fields)
         for number, (name, label) in enumerate(zip(fields, labels_of(value), strict=True)):
             rank = place.rank
             if name.endswith("[*]") and name != place.field:
                 rank = self._rank(value.keys[number])
                 label = f"[S{rank}]"
+            elif number in listed:
+                rank = self._names.rank(listed[number], self._own)
+                label = f"[S{rank}]"
             yield _Place(name, place.name + label, (*place.address, number), rank, place.is_there)
+
+    def _servers_of_list(self, value: Compound | Subset, fields: list[str]) -> dict[int, int]:
+        """By position, the server that each number of a list is probably about."""
+        roles = {self._layout.fields[each].role for each in fields} if is_list(value) else set()
+        nodes = self._names.nodes
+        peers = self._names.by_rank(self._own)[1:]
+        by_length = {
+            len(nodes) - 1: dict(enumerate(peers)),
+            len(nodes): dict(enumerate(nodes)),
+            len(nodes) + 1: {node: node for node in nodes},
+        }
+        is_of_server = fields and fields[0].startswith("self") and Role.INTEGER in roles
+        is_numbers = all(integer_of(each) is not None for each in value.parts)
+        return by_length.get(len(fields), {}) if is_of_server and is_numbers else {}
 
     def _rank(self, name: object) -> int:
         node = self._names.node_of(name)

@@ -29,6 +29,8 @@ from types import (
 from typing import Any, NoReturn, get_origin
 
 from model_check.proof.symbolic import library, texts
+from model_check.proof.symbolic.descriptions import Constant
+from model_check.proof.symbolic.encodings import BYTES, Encoded
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.heap import is_constant
 from model_check.proof.symbolic.iteration import PRODUCER, as_generated, require_restorable
@@ -163,6 +165,8 @@ def _of_method(method: Any, owner: Any) -> Any:
         return partial(_on_container, method, owner)
     if isinstance(owner, str) and name in ("format", "join"):
         return partial(_joined if name == "join" else _formatted, owner)
+    if name == "encode" and type(owner) is str and owner in RUN.sampled_texts:
+        return lambda *_, **__: Encoded(BYTES, Constant(owner))
     if isinstance(owner, str | bytes | int | float | re.Pattern):
         return partial(library.on_known_values, method)
     is_of_object = name in (

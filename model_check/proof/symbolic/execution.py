@@ -101,6 +101,8 @@ class Execution:
         """Whether rewritten functions take their symbolic branch."""
         self.chance: Random | None = None
         """If set, the values are concrete, and this makes the choices that are left."""
+        self.sampled_texts: set[str] = set()
+        """The strings that take the place of an unknown one while the values are concrete."""
         self.prover: Prover
         self.assumed = TRUE
         self.needed: set[Sym] = set()

@@ -47,7 +47,9 @@ class Prover:
         self.values = self._solver.values
         """The values of terms in the model of the last ``sat``."""
 
-    def known_core(self, assumed: Sym, conditions: tuple[Sym, ...], goal: Sym) -> frozenset[Sym] | None:
+    def known_core(
+        self, assumed: Sym, conditions: tuple[Sym, ...], goal: Sym
+    ) -> frozenset[Sym] | None:
         """Hypotheses from which an earlier proof shows a goal; None if there is no such proof."""
         given = _hypotheses(assumed, conditions)
         if goal is TRUE or goal in given:
