@@ -91,11 +91,14 @@ class Snapshot:
         if found is None:
             if isinstance(thing, Iterator):
                 self._iterators.add(id(thing))
-            return gc.get_referents(thing) if isinstance(thing, _VIEWS) else ()
+            if isinstance(thing, BaseException):
+                return (*thing.args, *vars(thing).values())
+            return gc.get_referents(thing) if isinstance(thing, (*_VIEWS, slice)) else ()
         if isinstance(thing, SubsetStore) or not is_value_kind(found.kind):
             self.objects.append(thing)
             self._contents.append(found)
-        return found.values
+        has_own_keys = isinstance(thing, dict | set | frozenset)
+        return found.keys + found.values if has_own_keys else found.values
 
     def changed(self) -> list[int]:
         """The numbers of the objects that hold something else now."""

@@ -11,10 +11,12 @@ import logging
 import operator
 import os
 import re
-from collections import Counter, deque
+import sys
+from collections import deque
 from collections.abc import Callable, KeysView, ValuesView
 from enum import Enum
-from functools import _lru_cache_wrapper, cache, partial
+from functools import _lru_cache_wrapper, cache, cached_property, partial
+from inspect import CO_VARARGS
 from types import (
     BuiltinFunctionType,
     FunctionType,
@@ -29,14 +31,17 @@ from types import (
 from typing import Any, NoReturn, get_origin
 
 from model_check.proof.symbolic import library, texts
-from model_check.proof.symbolic.descriptions import Constant
+from model_check.proof.symbolic.branches import Snapshot
+from model_check.proof.symbolic.descriptions import Constant, Rows
 from model_check.proof.symbolic.encodings import BYTES, Encoded
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.heap import is_constant
 from model_check.proof.symbolic.iteration import PRODUCER, as_generated, require_restorable
-from model_check.proof.symbolic.objects import is_transparent
+from model_check.proof.symbolic.lists import sequence
+from model_check.proof.symbolic.objects import is_transparent, is_value_kind
 from model_check.proof.symbolic.operations import (
     MISSING,
+    identical,
     is_known_key,
     is_stand_in,
     key_among,
@@ -83,13 +88,41 @@ def callee(function: Any) -> Any:
     return _of_library(function)
 
 
+def call_with_items(function: Any, /, *items: Any, **keywords: Any) -> Any:
+    """A call with ``*``, whose arguments are `ListStore.items`. Any number of them can only go to
+    the ``*`` parameter of a rewritten function."""
+    kinds = [*map(type, items)]
+    if Rows not in kinds:
+        return function(*items, **keywords)
+    is_method = type(function) is MethodType
+    own = function.__func__ if is_method else function
+    takes_rows = (
+        _is_rewritten(own)
+        and own.__code__.co_name != "<lambda>"
+        and own.__code__.co_flags & CO_VARARGS
+        and own.__code__.co_argcount <= is_method + kinds.index(Rows)
+    )
+    return function(*(items if takes_rows else sequence([*items], tuple)), **keywords)
+
+
 def _generator(function: Callable[..., Any], /, *arguments: Any, **keywords: Any) -> Any:
     return as_generated(function(*arguments, **keywords))
 
 
+def _modelled(function: Any, model: Any, /, *arguments: Any, **keywords: Any) -> Any:
+    """Call a model. If it lacks a parameter, that is no error for the user's code to catch."""
+    try:
+        return as_generated(model(*arguments, **keywords))
+    except TypeError as error:
+        if error.__traceback__ and error.__traceback__.tb_next:  # the model has begun to run
+            raise
+        what = f"`{function.__name__}` with these arguments"
+        RUN.refuse(what, "Call it in its plainest form.")
+
+
 def _of_library(function: Any) -> Any:
     if type(function).__hash__ is not None and (model := library.models().get(function)):
-        return partial(_generator, model) if type(model) is FunctionType else model
+        return partial(_modelled, function, model)
     if not callable(function) or any(function is each for each in library.TRANSPARENT):
         return function
     if isinstance(function, GenericAlias) or isinstance(get_origin(function), type):
@@ -125,7 +158,7 @@ def _of_function(function: Any) -> Any:
         function
     )
     if names.get("__name__") in _DELEGATING_MODULES or is_of_dataclass:
-        if isinstance(owner, Counter) and function.__name__ in MUTATING_METHODS:
+        if owner is not None and function.__name__ in MUTATING_METHODS:
             RUN.require_writable(owner)
         return partial(_natively, function)
     return _refuse(function)
@@ -191,7 +224,10 @@ def _formatted(template: str, /, *values: Any, **named: Any) -> Any:
 
 def _joined(separator: str, parts: Any) -> Any:
     values = Unknown(list) if type(parts) is Unknown else RUN.models.to_list(parts)
-    if type(values) is Unknown or not values.is_known:
+    if type(values) is Unknown:
+        return Unknown(str)
+    if not values.is_known:
+        texts.require_strings(values.items)
         return Unknown(str)
     return texts.text_from(lambda *own: separator.join(own), *values)
 
@@ -263,11 +299,49 @@ def prepare_class(kind: type) -> None:
         own = vars(base)
         if _is_rewritten(own.get("__len__")) and not hasattr(base, "__bool__"):
             base.__bool__ = _is_filled  # type: ignore[attr-defined]
+        if base is kind and kind.__eq__ is object.__eq__ and _is_users(kind):
+            _compare_by_identity(kind)
+        for member in own.values():
+            if type(member) is cached_property and _is_rewritten(member.func):
+                member.func = partial(_cached_value, member.func)
         if dataclasses.is_dataclass(base) and _is_generated(own.get("__init__")):
             factories = [each.default_factory for each in dataclasses.fields(base)]
             for cell in own["__init__"].__closure__ or ():
                 if any(cell.cell_contents is it is not dataclasses.MISSING for it in factories):
                     cell.cell_contents = partial(RUN.models.called, cell.cell_contents)
+
+
+def _cached_value(function: Any, thing: object) -> Any:
+    """Compute a `cached_property`, which Python stores even in an object that must not change."""
+    value = function(thing)
+    if RUN.is_on and not is_constant(value):
+        if id(thing) in RUN.shared:
+            RUN.require_writable(thing)
+        elif (id(thing) in RUN.frozen or is_value_kind(type(thing))) and Snapshot(value).objects:
+            RUN.refuse("a mutable object in the cache of a frozen one", "Use `property`.")
+    return value
+
+
+def _is_users(kind: type) -> bool:
+    return getattr(sys.modules.get(kind.__module__), "__file__", None) in RUN.files
+
+
+def _compare_by_identity(kind: Any) -> None:
+    """Make ``==`` follow ``is``, since each read of an entry builds a new object."""
+
+    def equals(own: object, other: object) -> Any:
+        is_equal = super(kind, own).__eq__(other)
+        is_open = is_equal is NotImplemented and RUN.is_on and type(other) is type(own)
+        return identical(own, other) if is_open else is_equal
+
+    def hashed(own: object) -> int:
+        if RUN.is_on and id(own) in RUN.frozen:
+            RUN.refuse("an entry as a key of a dict or a member of a set", "Use its index.")
+        return int(super(kind, own).__hash__())
+
+    kind.__eq__ = equals
+    if kind.__hash__ is object.__hash__:
+        kind.__hash__ = hashed
 
 
 def _is_filled(thing: Any) -> bool:

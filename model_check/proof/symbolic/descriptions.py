@@ -362,3 +362,21 @@ def have_same_element(first: Rows, second: Rows) -> Sym:
         for when, one in first.cases()
         for also, other in second.cases()
     )
+
+
+def are_comparable(first: Description, second: Description) -> bool:
+    """Whether two values also differ whenever `are_same` is false."""
+    if integer_of(first) is not None and integer_of(second) is not None:
+        return True
+    match first, second:
+        case Compound(), Compound():
+            is_alike = (first.kind, first.keys) == (second.kind, second.keys)
+            # Equal lists may be split into rows at different places.
+            is_split = sum(isinstance(each, Rows) for each in first.parts) > 1
+            if not is_alike or is_split or len(first.parts) != len(second.parts):
+                return False
+            return all(map(are_comparable, first.parts, second.parts))
+        case Rows(), Rows():
+            return all(are_comparable(one, other) for one in first.forms for other in second.forms)
+        case _:
+            return bool(as_one_of(first) and as_one_of(second))

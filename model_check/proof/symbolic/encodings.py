@@ -15,7 +15,7 @@ from collections import deque
 from collections.abc import Callable
 from typing import Any
 
-from model_check.proof.interpreter.terms import FALSE, term_of
+from model_check.proof.interpreter.terms import term_of
 from model_check.proof.symbolic.descriptions import (
     ATOMS,
     Compound,
@@ -24,6 +24,7 @@ from model_check.proof.symbolic.descriptions import (
     OneOf,
     Rows,
     Subset,
+    are_comparable,
     are_same,
     code_of,
     with_codes,
@@ -31,7 +32,7 @@ from model_check.proof.symbolic.descriptions import (
 )
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.heap import Describer, Encoding, built
-from model_check.proof.symbolic.objects import is_value_kind
+from model_check.proof.symbolic.objects import Attribute, is_value_kind
 from model_check.proof.symbolic.stand_ins import (
     ARITHMETIC,
     ORDERINGS,
@@ -88,10 +89,10 @@ class Encoded(StandIn):
 
     def __eq__(self, other: object) -> bool:
         if type(other) is Encoded:
-            is_same = are_same(self.description(), other.description())
+            both = self.description(), other.description()
             # Values of different structure may still have the same text.
-            return RUN.decide(is_same) if is_same is not FALSE else RUN.guess()
-        return isinstance(other, self.encoding.kind) and RUN.guess()
+            return RUN.decide(are_same(*both)) or (not are_comparable(*both) and RUN.guess())
+        return (type(other) is Unknown or isinstance(other, self.encoding.kind)) and RUN.guess()
 
     def __ne__(self, other: object) -> bool:
         return not self == other
@@ -239,7 +240,7 @@ def _json_container(part: Compound | Subset, sorts_keys: bool) -> Description:
         raise TypeError(
             f"Object of type {getattr(kind, '__name__', 'bytes')} is not JSON serializable"
         )
-    places = {key: place for place, key in enumerate(part.keys) if not isinstance(key, tuple)}
+    places = {key: place for place, key in enumerate(part.keys) if type(key) is not Attribute}
     places = json.loads(json.dumps(places, sort_keys=sorts_keys))
     parts = tuple(part.parts[place] for place in places.values())
     if isinstance(part, Subset):

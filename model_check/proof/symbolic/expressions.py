@@ -8,6 +8,7 @@ from collections.abc import Callable
 from typing import Any, TypeVar
 
 from model_check.proof.symbolic.hooks import NAME
+from model_check.proof.symbolic.operations import names_of_stand_ins
 
 _N = TypeVar("_N", bound=ast.AST)
 _Comprehension = ast.ListComp | ast.SetComp | ast.DictComp | ast.GeneratorExp
@@ -111,11 +112,13 @@ class ExpressionRewriter:
         return ast.arg(node.arg)
 
     def _call(self, node: ast.Call) -> ast.expr:
-        arguments = [self.visit(each) for each in node.args]
+        arguments = self._items(node.args).elts
         is_super = isinstance(node.func, ast.Name) and node.func.id == "super"
         if is_super and not arguments and self._own_name:  # it may now be in an inner function
             arguments = [load("__class__"), load(self._own_name)]
         function = hook("callee", self.visit(node.func))
+        if any(isinstance(each, ast.Starred) for each in node.args):
+            function, arguments = hook_value("call_with_items"), [function, *arguments]
         return ast.Call(function, arguments, [self.visit(each) for each in node.keywords])
 
     def _starred(self, node: ast.Starred) -> ast.expr:
@@ -130,6 +133,8 @@ class ExpressionRewriter:
             return hook("attributes", value)
         if node.attr == "__class__":
             return ast.Call(hook("callee", hook_value("class_of")), [value], [])
+        if node.attr in names_of_stand_ins():
+            return hook("attribute", value, ast.Constant(node.attr))
         return ast.Attribute(value, node.attr, node.ctx)
 
     def _subscript(self, node: ast.Subscript) -> ast.expr:
@@ -164,7 +169,7 @@ class ExpressionRewriter:
         specification = self.visit(node.format_spec or ast.Constant(""))
         return ast.Tuple([self.visit(node.value), conversion, specification], ast.Load())
 
-    def _items(self, elements: list[ast.expr]) -> ast.expr:
+    def _items(self, elements: list[ast.expr]) -> ast.List:
         parts = [
             ast.Starred(hook("spliced", self.visit(each.value)), ast.Load())
             if isinstance(each, ast.Starred)

@@ -9,7 +9,7 @@ from types import FunctionType
 from typing import Any
 
 from model_check.proof.symbolic.branches import Signal
-from model_check.proof.symbolic.calls import callee, prepare_class
+from model_check.proof.symbolic.calls import call_with_items, callee, prepare_class
 from model_check.proof.symbolic.execution import MOST_STATEMENTS, RUN, Place
 from model_check.proof.symbolic.iteration import (
     Body,
@@ -23,6 +23,7 @@ from model_check.proof.symbolic.iteration import (
 from model_check.proof.symbolic.lists import sequence
 from model_check.proof.symbolic.objects import is_transparent
 from model_check.proof.symbolic.operations import (
+    attribute,
     attributes,
     identical,
     in_place,
@@ -40,7 +41,9 @@ from model_check.proof.symbolic.texts import formatted, modulo
 
 __all__ = [
     "Producer",
+    "attribute",
     "attributes",
+    "call_with_items",
     "callee",
     "each",
     "formatted",

@@ -7,6 +7,7 @@ each element. So any loop, however deep in generators, comes down to one over a 
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from inspect import GEN_CREATED, getgeneratorstate
 from types import FunctionType, GeneratorType
@@ -105,6 +106,7 @@ class Generated:
     def __init__(self, producer: Callable[[Body], Any]) -> None:
         self.producer: Callable[[Body], Any] | None = producer
         self.is_exhausted = False
+        self._rest: list[Any] | None = None
 
     def run(self, body: Body) -> Any:
         """Pass each element to a body, and return the result by which that has ended the loop."""
@@ -125,7 +127,13 @@ class Generated:
         return iter(RUN.models.to_list(self))
 
     def __next__(self) -> Any:
-        return RUN.models.next_of(self)
+        """Only a library calls this, in its loop over a class whose ``__iter__`` returns it."""
+        if self._rest is None:
+            self._rest = [*self][::-1]
+            self.is_exhausted = False  # so `run` refuses it
+        if not self._rest:
+            raise StopIteration
+        return self._rest.pop()
 
 
 class Producer:
@@ -228,8 +236,11 @@ def _each_in_list(values: SymbolicList, body: Body) -> Any:
         signal = _each_in_rows(values, item, body) if type(item) is Rows else loop.iterate(item)
         if signal is not None:
             return signal
-        if not (was_known and values.is_known):
-            _require_unchanged(values, len(old))
+        is_changed = type(item) is not Rows and values.items is not old
+        if is_changed and not (was_known and values.is_known):
+            _refuse_changed_list()
+        if is_changed and values.kind is deque and len(values.items) != len(old):
+            raise RuntimeError("deque mutated during iteration")
         place += 1
     return None
 
@@ -239,18 +250,17 @@ def _each_in_rows(values: SymbolicList, rows: Rows, body: Body) -> Any:
         old = values.items
         signal = body(element_of(rows, k))
         if signal is None and values.items is not old:
-            _require_unchanged(values, -1)
+            _refuse_changed_list()
         return signal
 
     return run_loop(iteration, rows.length)
 
 
-def _require_unchanged(values: SymbolicList, count: int) -> None:
-    if len(values.items) != count:
-        RUN.refuse(
-            "a change of a list of unknown length within a loop over it",
-            "Loop over a copy, or leave the loop after the change.",
-        )
+def _refuse_changed_list() -> None:
+    RUN.refuse(
+        "a change of a list of unknown length within a loop over it",
+        "Loop over a copy, or leave the loop after the change.",
+    )
 
 
 def repeat(test: Callable[[], object] | None, body: Callable[[], Any]) -> Any:

@@ -70,7 +70,7 @@ PURE_MODULES = frozenset({"math", "zlib", "binascii", "re", "textwrap", "string"
 UNFOLLOWED_MODULES = frozenset({"hashlib", "_hashlib", "_blake2", "pprint", "traceback"})
 """Their results are always `Unknown`."""
 TRANSPARENT = (
-    *(abs, callable, issubclass, object, slice, super, property, staticmethod, classmethod),
+    *(abs, issubclass, object, slice, super, property, staticmethod, classmethod),
     *(operator.add, operator.sub, operator.eq, operator.ne, operator.not_, operator.neg),
     *(operator.lt, operator.le, operator.gt, operator.ge, operator.attrgetter, operator.itemgetter),
     *(dataclasses.replace, dataclasses.fields, dataclasses.is_dataclass, typing.cast, partial),
@@ -180,15 +180,27 @@ def _get_attribute(thing: Any, name: Any, *default: Any) -> Any:
     if name == "__dict__":
         return operations.attributes(thing)
     if not default:
-        return getattr(thing, name)
+        return operations.attribute(thing, name)
     if type(thing) is Unknown:
         return Unknown()
-    return getattr(thing, name, *default)
+    try:
+        return operations.attribute(thing, name)
+    except AttributeError:
+        return default[0]
+
+
+def _is_callable(value: Any) -> bool:
+    if type(value) is Choice:
+        return RUN.decide(value.satisfies(callable))
+    if type(value) is Unknown and value.kind is None:
+        return RUN.guess()
+    return not is_stand_in(value) and callable(value)
 
 
 def _has_attribute(thing: Any, name: Any) -> bool:
     if type(thing) is Unknown and thing.kind is None:
         return RUN.guess()
+    thing = thing.decided() if type(thing) is Choice else thing
     return hasattr(thing.__class__ if is_stand_in(thing) else thing, decided(name))
 
 
@@ -337,6 +349,7 @@ def models() -> dict[Any, Callable[..., Any]]:
         divmod: lambda one, other: (one // other, one % other),
         isinstance: _is_instance,
         type: _type,
+        callable: _is_callable,
         getattr: _get_attribute,
         hasattr: _has_attribute,
         vars: operations.attributes,

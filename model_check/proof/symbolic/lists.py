@@ -76,6 +76,8 @@ class SymbolicList(ListStore, made_as="list"):
 
     def __getitem__(self, key: Any) -> Any:
         if type(key) is slice:
+            if self.kind is deque:
+                raise TypeError("sequence index must be integer, not 'slice'")
             return sequence(self._sliced(key), self.kind)
         if type(key) is int and self.is_known:
             return self.items[key]

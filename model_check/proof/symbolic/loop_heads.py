@@ -19,7 +19,7 @@ from dataclasses import dataclass, replace
 from functools import reduce
 from typing import NamedTuple, TypeAlias
 
-from model_check.proof.interpreter.terms import ONE, TRUE, ZERO, Sym
+from model_check.proof.interpreter.terms import ONE, TRUE, ZERO, Sym, SymFunction
 from model_check.proof.symbolic.branches import Outcome, Snapshot
 from model_check.proof.symbolic.descriptions import (
     NO_ROWS,
@@ -149,6 +149,8 @@ class Head:
         self._is_strict = is_strict
         self._first: dict[int, Description] = {}
         self.variables: dict[Address, Variable] = {}
+        self.columns: set[SymFunction] = set()
+        """The unknowns in the content of the `Growing` lists."""
         self.is_stable = True
         """Whether the last call of `regular` has left the variables as they were."""
 
@@ -324,9 +326,14 @@ class Head:
         assert isinstance(forms, Rows)
         if known and known.forms == forms:
             return replace(known, count=count)
-        content = with_terms(forms, lambda _: RUN.fresh(POSITION))
+        content = with_terms(forms, self._new_column)
         assert isinstance(content, Rows)
         return Growing(count, forms, content)
+
+    def _new_column(self, _: Sym) -> Sym:
+        column = RUN.fresh(POSITION)
+        self.columns.add(column.data)
+        return column
 
     def _shrinking(
         self, known: Variable | None, change: Change, outcome: Outcome, is_first: bool

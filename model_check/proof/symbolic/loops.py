@@ -24,6 +24,7 @@ from model_check.proof.interpreter.terms import (
     TRUE,
     ZERO,
     Sym,
+    SymFunction,
     conjunction,
     disjunction,
     variable,
@@ -41,7 +42,7 @@ from model_check.proof.symbolic.descriptions import (
     with_terms,
 )
 from model_check.proof.symbolic.execution import RUN
-from model_check.proof.symbolic.formulas import POSITION, Replacer, always, at, within
+from model_check.proof.symbolic.formulas import POSITION, Replacer, always, at, unknowns_in, within
 from model_check.proof.symbolic.loop_heads import (
     Change,
     Counter,
@@ -158,7 +159,7 @@ class _Phase:
         places = {place: None for outcome, _ in self._regular for place in outcome.places}
 
         def completed(outcome: Outcome) -> Outcome:
-            return replace(
+            whole = replace(
                 outcome,
                 facts=conjunction((*facts, outcome.facts)),
                 changes={it: _with_rows(new, contents) for it, new in outcome.changes.items()},
@@ -167,6 +168,9 @@ class _Phase:
                 places=places | outcome.places,
                 is_exact=outcome.is_exact and all(each.is_exact for each, _ in self._regular),
             )
+            # The head does not know the elements that were appended, if the body reads them again.
+            is_guessed = not self._head.columns.isdisjoint(_unknowns_of(whole))
+            return replace(whole, is_exact=False) if is_guessed else whole
 
         found = [completed(each) for each in endings]
         if self._left is not None:
@@ -276,6 +280,17 @@ class _Phase:
         content = with_terms(rows, lambda term: _as_position(at(in_source(term), offset)))
         assert isinstance(content, Rows)
         return replace(content, length=length)
+
+
+def _unknowns_of(outcome: Outcome) -> set[SymFunction]:
+    found: set[SymFunction] = set()
+
+    def note(term: Sym) -> Sym:
+        found.update(unknowns_in(term))
+        return term
+
+    outcome.with_terms(note)
+    return found
 
 
 def _as_position(term: Sym) -> Sym:

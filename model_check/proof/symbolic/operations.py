@@ -7,28 +7,27 @@ from __future__ import annotations
 
 import operator
 import sys
-from collections import defaultdict
+from collections import defaultdict, deque
 from collections.abc import Callable, Mapping, Set
+from functools import cache
 from typing import Any
 
-from model_check.proof.interpreter.terms import FALSE, disjunction
-from model_check.proof.symbolic.descriptions import (
-    Description,
-    Opaque,
-    Rows,
-    Subset,
-    are_same,
-    within_description,
-)
+from model_check.proof.interpreter.terms import disjunction
+from model_check.proof.symbolic.descriptions import are_comparable, are_same
 from model_check.proof.symbolic.encodings import Encoded
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.heap import copy_described, is_constant
-from model_check.proof.symbolic.iteration import as_generated, as_symbolic, require_restorable
+from model_check.proof.symbolic.iteration import (
+    SymbolicRange,
+    as_generated,
+    as_symbolic,
+    require_restorable,
+)
 from model_check.proof.symbolic.lists import SymbolicList
 from model_check.proof.symbolic.objects import contents, is_transparent, is_value_kind
 from model_check.proof.symbolic.scalars import Choice, Number, decided
 from model_check.proof.symbolic.stand_ins import CONTAINERS, StandIn, Unknown, may_raise
-from model_check.proof.symbolic.subsets import real, undecided
+from model_check.proof.symbolic.subsets import SymbolicSubset, real, undecided
 
 MISSING = object()
 _CACHED_INTEGERS = range(-5, 257)
@@ -80,14 +79,23 @@ def _may_be_one(first: Any, second: Any) -> bool:
     if found is None or callable(first) or not (is_frozen or is_value_kind(found.kind)):
         return False
     one, other = copy_described(first), copy_described(second)
-    is_same = are_same(one, other)
-    is_decidable = is_same is not FALSE or not _may_differ_in_form(one, other)
-    return (not is_decidable or RUN.decide(is_same)) and RUN.guess()
+    return (not are_comparable(one, other) or RUN.decide(are_same(one, other))) and RUN.guess()
 
 
-def _may_differ_in_form(*values: Description) -> bool:
-    parts = (part for value in values for part in within_description(value))
-    return any(isinstance(part, Rows | Subset | Opaque) for part in parts)
+def attribute(thing: Any, name: str) -> Any:
+    """An attribute that is read. A stand-in does not show its own, such as `Number.term`."""
+    kind = type(thing)
+    if not issubclass(kind, StandIn) or name.startswith("__"):
+        return getattr(thing, name)
+    is_modelled = kind is SymbolicList and hasattr(thing.kind, name)
+    return getattr(thing, name) if is_modelled else thing.__getattr__(name)
+
+
+@cache
+def names_of_stand_ins() -> frozenset[str]:
+    """The attributes that must be read by `attribute`."""
+    kinds = Choice, Encoded, Number, SymbolicList, SymbolicRange, SymbolicSubset, Unknown
+    return frozenset(name for kind in kinds for name in dir(kind) if not name.startswith("__"))
 
 
 def is_known_key(value: object) -> bool:
@@ -156,7 +164,8 @@ def writable(thing: Any) -> Any:
     if type(thing) in (Choice, Number):
         thing = decided(thing)
     is_hidden = not (is_stand_in(thing) or type(thing) in CONTAINERS or is_transparent(type(thing)))
-    if is_hidden and id(thing) not in RUN.shared and not isinstance(thing, BaseException):
+    is_new_error = is_hidden and isinstance(thing, BaseException) and is_being_made(thing)
+    if is_hidden and id(thing) not in RUN.shared and not is_new_error:
         RUN.refuse(f"a change of a {type(thing).__qualname__}", "Change only objects of your own.")
     return RUN.require_writable(thing)
 
@@ -168,6 +177,8 @@ def in_place(name: str, target: Any, value: Any) -> Any:
         value = real(value)
         if type(value) is Unknown:
             value.refuse()
+        if name == "iadd" and isinstance(target, list | deque) and type(value) is SymbolicList:
+            value = [*value]  # or Python would ask its ``__radd__`` for a new list
     if name == "imod" and type(target) is str:
         return RUN.models.remainder(target, value)
     result: Callable[[Any, Any], Any] = getattr(operator, name)

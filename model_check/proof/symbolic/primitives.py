@@ -8,7 +8,7 @@ from model_check.proof.interpreter.terms import maximum, minimum
 from model_check.proof.symbolic.descriptions import ATOMS
 from model_check.proof.symbolic.encodings import convert_text
 from model_check.proof.symbolic.execution import RUN, Abandoned, ArbitraryError, Interruption
-from model_check.proof.symbolic.iteration import SymbolicRange
+from model_check.proof.symbolic.iteration import Generated, SymbolicRange
 from model_check.proof.symbolic.lists import SymbolicList
 from model_check.proof.symbolic.operations import is_stand_in
 from model_check.proof.symbolic.scalars import (
@@ -61,6 +61,12 @@ def require(holds: object) -> None:
 def refuse_changed_list() -> None:
     """Refuse a loop over `zip` that changes the length of one of its lists, and goes on."""
     RUN.refuse("a change of a list within a loop over it", "Loop over a copy.")
+
+
+def refuse_further_use(values: object) -> None:
+    """Note that a model has taken more elements of a generator than Python would have."""
+    if type(values) is Generated:
+        values.is_exhausted = False
 
 
 def sorted_subset(values: object) -> Any:

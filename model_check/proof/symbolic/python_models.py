@@ -54,6 +54,13 @@ def to_list(values: Iterable[Any]) -> Any:
     return result
 
 
+def _read_ahead(values: Iterable[Any]) -> Any:
+    """`list`, for a model of a function that may leave some elements in an iterator."""
+    elements = to_list(values)
+    primitives.refuse_further_use(values)
+    return elements
+
+
 def to_set(values: Iterable[Any]) -> Any:
     """`set`."""
     result = set()
@@ -83,9 +90,9 @@ def have_equal_elements(first: Any, second: Any) -> bool:
     return len(first) == len(second) and all_of(first[it] == second[it] for it in range(len(first)))
 
 
-def position_in(values: Any, wanted: Any, start: int = 0) -> int:
+def position_in(values: Any, wanted: Any, start: int = 0, stop: Any = None) -> int:
     """`list.index`."""
-    for position in range(max(start + len(values), 0) if start < 0 else start, len(values)):
+    for position in range(max(start + len(values), 0) if start < 0 else start, len(values[:stop])):
         if values[position] == wanted:
             return position
     raise ValueError("the value is not in the list")
@@ -256,7 +263,7 @@ def enumerated(iterable: Iterable[Any], start: int = 0) -> Iterator[Any]:
 
 def zipped(*iterables: Any, strict: bool = False) -> Iterator[Any]:
     """`zip`."""
-    columns = [it if primitives.is_indexed(it) else to_list(it) for it in iterables]
+    columns = [it if primitives.is_indexed(it) else _read_ahead(it) for it in iterables]
     lengths = [len(each) for each in columns if not isinstance(each, Count)]
     for position in range(min(lengths)):
         yield tuple([each[position] for each in columns])
@@ -303,19 +310,19 @@ def taken_while(test: Callable[[Any], Any], values: Iterable[Any]) -> Iterator[A
 
 def dropped_while(test: Callable[[Any], Any], values: Iterable[Any]) -> Iterator[Any]:
     """`itertools.dropwhile`, of values that have no effects."""
-    elements = to_list(values)
+    elements = _read_ahead(values)
     start = next_of((it for it in range(len(elements)) if not test(elements[it])), len(elements))
     return generated(elements[start:])
 
 
 def sliced(values: Iterable[Any], *bounds: Any) -> Iterator[Any]:
     """`itertools.islice`, of values that have no effects."""
-    return generated(to_list(values)[slice(*bounds)])
+    return generated(_read_ahead(values)[slice(*bounds)])
 
 
 def pairwise(values: Iterable[Any]) -> Iterator[Any]:
     """`itertools.pairwise`."""
-    elements = to_list(values)
+    elements = _read_ahead(values)
     return zipped(elements, elements[1:])
 
 

@@ -138,6 +138,8 @@ class _FunctionRewriter:
         context = _Context(frozenset(captured(node.body) | self._nonlocals))
         body = self._block(node.body, context)
         if not self._emits:
+            if rest := node.args.vararg:  # `call_with_items` may have put rows into it
+                body.insert(0, ast.Assign([store(rest.arg)], hook("new_tuple", load(rest.arg))))
             return body
         parameters = {each.arg for each in ast.walk(node.args) if isinstance(each, ast.arg)}
         producer = self._function(PRODUCER, [_EMIT], node.body, parameters | self._nonlocals, body)
@@ -179,6 +181,9 @@ class _FunctionRewriter:
             rewrite = getattr(self, f"_{type(statement).__name__.lower()}", self._simple)
             new = [*self._preamble(statement), *rewrite(statement, replace(context, later=later))]
             result += [ast.copy_location(each, statement) for each in new]
+            # Python places a call at the last line of its statement, but a refusal means the first.
+            for each in new if isinstance(statement, ast.For | ast.While | ast.ClassDef) else ():
+                each.end_lineno, each.end_col_offset = each.lineno, each.col_offset
         return result
 
     def _preamble(self, statement: ast.stmt) -> list[ast.stmt]:

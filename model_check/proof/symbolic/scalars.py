@@ -177,6 +177,9 @@ class Number(StandIn):
     def __invert__(self) -> Any:
         return number(-self.term - 1)
 
+    def __round__(self, digits: int | None = None) -> Any:
+        return self if digits is None or digits >= 0 else any_integer()
+
     def __abs__(self) -> Any:
         return number(greater(self.term, -self.term))
 
@@ -219,6 +222,8 @@ def _computed(name: str, left: Any, right: Any) -> Any:
             return number(term)
     elif not all(isinstance(each, numbers.Number | str) for each in (left, right)):
         return NotImplemented
+    elif name not in ("mul", "mod") and any(isinstance(each, str) for each in (left, right)):
+        raise TypeError(f"unsupported operand types for {name}: 'str' and 'int'")
     if Unknown in (type(left), type(right)):
         return Unknown(float if float in (left.__class__, right.__class__) else None)
     return _computed_by_cases(name, left, right)
@@ -230,6 +235,8 @@ def _computed_by_cases(name: str, left: Any, right: Any) -> Any:
         return getattr(operator, f"__{name}__")(*operands)
     if name in ("truediv", "floordiv", "mod") and not isinstance(left, str) and not right:
         raise ZeroDivisionError("division by zero")
+    if name in ("lshift", "rshift") and right < 0:
+        raise ValueError("negative shift count")
     kinds = {left.__class__, right.__class__}
     if name in ("truediv", "pow") or kinds - {int, bool}:
         return Unknown(str if str in kinds else float if name != "pow" else None)
@@ -257,7 +264,7 @@ _REFLECTED = tuple(f"r{name}" for name in _OPERATORS)
 define(Number, _OPERATORS, lambda name: lambda self, other: _computed(name, self, other))
 define(Number, _REFLECTED, lambda name: lambda self, other: _computed(name[1:], other, self))
 define(Number, (*ORDERINGS, "eq", "ne"), lambda name: lambda *both: _compared(name, *both))
-define(Number, ("pos", "round", "floor", "ceil", "trunc"), lambda _: lambda self: self)
+define(Number, ("pos", "floor", "ceil", "trunc"), lambda _: lambda self: self)
 
 
 def choice(one_of: OneOf) -> Any:
@@ -392,7 +399,8 @@ def _reflected(name: str) -> Callable[..., Any]:
     return lambda self, other: function(other, self._operand())
 
 
-define(Choice, (*_OPERATORS, *ORDERINGS, "neg", "abs", "index", "getitem", "contains"), _forwarded)
+define(Choice, (*_OPERATORS, *ORDERINGS, "getitem", "contains"), _forwarded)
+define(Choice, ("neg", "pos", "invert", "abs", "index"), _forwarded)
 define(Choice, _REFLECTED, _reflected)
 
 

@@ -7,12 +7,14 @@ as ``__repr__`` of the user's classes are still called, since they may raise or 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from itertools import product
 from typing import Any
 
 from model_check.proof.symbolic.branches import with_merged_paths
-from model_check.proof.symbolic.descriptions import ATOMS, Rows
+from model_check.proof.symbolic.descriptions import ATOMS, Rows, kind_of
 from model_check.proof.symbolic.encodings import REPR, Encoded, copy_of, is_rebuilt_from_repr
 from model_check.proof.symbolic.execution import RUN
+from model_check.proof.symbolic.formulas import POSITION, always, within
 from model_check.proof.symbolic.heap import is_constant
 from model_check.proof.symbolic.objects import contents
 from model_check.proof.symbolic.scalars import Choice, Number
@@ -65,10 +67,58 @@ def _is_few(value: object) -> bool:
     return is_constant(value) and not any(map(_own_method, _shown_within(value, {})))
 
 
+class _Anything(str):
+    """A sample for a value of unknown class. Every format takes it."""
+
+    __slots__ = ()
+
+    def __format__(self, specification: str) -> str:
+        return ""
+
+    def __index__(self) -> int:
+        return 0
+
+    def __getattr__(self, name: object) -> _Anything:
+        return self
+
+    __getitem__ = __getattr__
+
+
+def _samples(value: Any) -> list[Any]:
+    """Plain values, of which a format takes one exactly if it takes the value."""
+    if type(value) is Choice:
+        return [it.value for _, it in value.one_of.options] + [""] * value.one_of.may_be_text
+    if issubclass(type(value), StandIn) and value.__class__ in (int, float, str, bytes):
+        return [value.__class__()]
+    return [value if type(value) in ATOMS else _Anything()]
+
+
+def _raise_as_for_samples(make: Callable[..., Any], values: tuple[Any, ...]) -> None:
+    """Raise what a wrong format raises, such as ``"%d"`` for a string or for None."""
+    try:
+        for sample in product(*map(_samples, values)):
+            make(*sample)
+    except (TypeError, ValueError, LookupError, AttributeError):
+        make(*(_samples(it.decided() if type(it) is Choice else it)[0] for it in values))
+
+
+def require_strings(items: list[Any]) -> None:
+    """Raise what `str.join` raises for a list with these `ListStore.items`."""
+    for item in items:
+        if type(item) is not Rows:
+            _raise_as_for_samples(lambda it: "".join([it]), (item,))
+            continue
+        for when, form in item.cases():
+            is_there = ~always(~(within(POSITION, item.length) & when))
+            if kind_of(form) not in (str, None) and RUN.decide(is_there):
+                raise TypeError("sequence item: expected str instance")
+
+
 def text_from(make: Callable[..., Any], *values: Any) -> Any:
     """The text that a function of the standard library makes of some values."""
     if not all(map(_is_few, values)):
         show(*values)
+        _raise_as_for_samples(make, values)
         return Unknown(str)
     if not any(type(each) is Choice for each in values):
         return make(*values)

@@ -142,3 +142,34 @@ def new_element_stays_mutable(a: int, drafts: list[Draft]) -> None:
 
 def identity_of_elements(a: int, drafts: list[Draft]) -> object:
     return drafts[a] is drafts[-1]
+
+
+def element_equals_itself(drafts: list[Draft]) -> object:
+    return drafts[0] == drafts[0], drafts[-1] in drafts
+
+
+def position_between_bounds(a: int, log: Log) -> object:
+    return log.index(Record(2, "x"), 1, a)
+
+
+def list_is_no_deque(log: Log) -> object:
+    return log.popleft()  # type: ignore[attr-defined]
+
+
+def deque_has_no_slices(log: Log) -> object:
+    return deque(log)[1:]  # type: ignore[index]
+
+
+def _with_count(count: int, *records: object) -> object:
+    return count == len(records), records
+
+
+def any_number_of_arguments(a: int, log: Log) -> object:
+    return _with_count(a, None, *log[1:])
+
+
+def extension_of_a_list_that_python_has_made(a: int, log: Log) -> object:
+    _, *rest = [a, a]
+    alias = rest
+    rest += log[:1]  # type: ignore[arg-type]
+    return alias

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import functools
 import itertools
+from collections import deque
 from collections.abc import Iterator
 
 from tests.proof.symbolic.programs.records import Log, Record
@@ -252,3 +253,16 @@ def generator_is_lazy(a: int, log: Log) -> object:
     log.append(Record(5, "late"))
     a += 1
     return list(terms), list(terms)
+
+
+def reading_what_was_appended(log: Log) -> object:
+    sums = [0]
+    for record in log:
+        sums.append(sums[-1] + record.term)
+    return sums[1:]
+
+
+def deque_changed_in_a_loop(a: int) -> None:
+    waiting = deque([a, a])
+    for _ in waiting:
+        waiting.pop()

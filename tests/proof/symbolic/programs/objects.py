@@ -8,7 +8,7 @@ import dataclasses
 import functools
 import threading
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
@@ -219,3 +219,29 @@ def context_manager(a: int) -> object:
         if term > 11:
             return server
     return term, server
+
+
+class Indexes(Mapping[int, int]):
+    def __init__(self, *indexes: int) -> None:
+        self.indexes = indexes
+
+    def __getitem__(self, server: int) -> int:
+        return self.indexes[server]
+
+    def __iter__(self) -> Iterator[int]:
+        return (server for server in range(len(self)))
+
+    def __len__(self) -> int:
+        return len(self.indexes)
+
+
+def mapping_of_ones_own(a: int, b: int) -> object:
+    return sorted(Indexes(a, 1, b).values())
+
+
+def object_within_a_key_or_an_exception(log: Log) -> object:
+    members, error = {Draft(0, "key")}, ValueError(Draft(0, "argument"))
+    for _ in log:
+        for draft in (*members, *error.args):
+            draft.term += 1
+    return [draft.term for draft in (*members, *error.args)]

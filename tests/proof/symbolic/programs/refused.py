@@ -8,7 +8,9 @@ import heapq
 import itertools
 import os
 import pickle
+from collections import UserDict, deque
 from collections.abc import Callable
+from dataclasses import dataclass
 from typing import Any, ClassVar
 
 from tests.proof.symbolic.programs.records import Draft, Log, Record
@@ -203,3 +205,76 @@ def pattern_on_unfollowed_data(text: str) -> object:
         case [first, _]:  # refused
             return Record(0, first)
     return None
+
+
+def class_in_a_function() -> object:
+    class Local:  # refused
+        term = 0
+
+    return Local
+
+
+def list_changed_in_a_loop_over_it(log: Log) -> None:
+    for _ in log:  # refused
+        log.pop()
+
+
+def list_rotated_in_a_loop_over_it(log: Log) -> None:
+    values: list[object] = [None, *log]
+    for value in values:  # refused
+        if value is None:
+            del values[0]
+            values.append(1)
+
+
+def loop_that_inserts_in_front(log: Log) -> object:
+    backwards: Log = []
+    for record in log:  # refused
+        backwards.insert(0, record)
+    return backwards
+
+
+def rest_of_a_generator(log: Log) -> object:
+    records = iter(log)
+    return list(itertools.islice(records, 1)), list(records)  # refused
+
+
+def argument_that_a_model_lacks(a: int) -> object:
+    try:
+        return deque([a], maxlen=3)  # refused
+    except TypeError:
+        return None
+
+
+def state_in_an_exception(a: int) -> None:
+    error: Any = ValueError()
+    error.term = a  # refused
+
+
+WRAPPED: UserDict[str, int] = UserDict()
+
+
+def global_of_a_class_in_python() -> None:
+    WRAPPED.update(last=1)  # refused
+
+
+def entry_as_a_member(drafts: list[Draft]) -> object:
+    return drafts[0] in {drafts[0]}  # refused
+
+
+@dataclass(frozen=True)
+class Cache:
+    @functools.cached_property
+    def terms(self) -> list[int]:
+        return []
+
+
+CACHE = Cache()
+
+
+def cache_of_a_frozen_object(a: int) -> None:
+    Cache().terms.append(a)  # refused
+
+
+def cache_of_a_global(a: int) -> None:
+    CACHE.terms.append(a)  # refused

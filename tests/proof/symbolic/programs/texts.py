@@ -95,3 +95,33 @@ def pickle_as_hex(a: int) -> object:
 
 def repr_round_trip(a: int, log: Log, text: str) -> object:
     return repr(log), eval(repr((a, log))), ast.literal_eval(repr([a, text]))
+
+
+def text_plus_number(a: int) -> object:
+    return "term " + a  # type: ignore[operator]
+
+
+def joined_numbers(log: Log) -> object:
+    return ",".join(each.term for each in log)  # type: ignore[misc]
+
+
+def missing_argument_of_a_format(a: int) -> object:
+    return "%d %d" % (a,)  # noqa: F507, UP031
+
+
+def format_that_some_values_lack(a: int, vote: int | None) -> object:
+    return f"{a}: {vote:d}"
+
+
+def equal_texts_of_lists_that_are_split(a: int, log: Log) -> object:
+    terms = [each.term for each in log]
+    return json.dumps(terms[:a] + terms[a:]) == json.dumps(terms[:1] + terms[1:])
+
+
+def equal_texts_of_unfollowed_data(a: int, log: Log) -> object:
+    lines = [f"term {each.term}" for each in log]
+    return json.dumps(lines) == json.dumps(lines), str(a) == f"term {a}".split()[1]
+
+
+def json_lacks_tuples_as_keys(a: int) -> object:
+    return json.dumps({(1, 2): a})
