@@ -19,16 +19,19 @@ from spec.proof.actions.action import DELIVERY, EVENT, SERVER
 from spec.proof.induction import Obligation
 from spec.proof.invariants import INVARIANTS
 from spec.proof.invariants.consequences import CONSEQUENCES
-from spec.proof.logic.formulas import And, Equal, Expr, ForAll, Implies, Min, subgoals
+from spec.proof.logic.formulas import And, Equal, Expr, ForAll, Implies, Min, Or, subgoals
 from spec.proof.state import PRE
 from spec.proof.step import SymbolicEvent, SymbolicServer
 from spec.proof.vocabulary import (
     APPEND_ENTRIES,
+    INSTALL_SNAPSHOT,
     LEADER,
     entry_term,
     has_entry_for,
     is_acknowledgement,
     kind,
+    last_included_index,
+    last_included_term,
     last_new_index,
     match_index,
     message_term,
@@ -57,6 +60,15 @@ _NEEDED = {
         *_OF_REQUESTS,
         "logs-have-leader-prefixes",
         "leader-logs-have-leader-prefixes",
+    ),
+    "snapshot-has-committed-entry": (
+        "sent-snapshots-match-leader-log",
+        "leaders-have-reached-term",
+        "bases-are-in-whole-log",
+        "bases-are-known",
+        "commit-index-is-known",
+        "known-index-is-committed",
+        "later-leaders-have-committed-entries",
     ),
     "acknowledgement-is-in-log": (
         "sent-acknowledgements-are-matched",
@@ -96,8 +108,8 @@ def of_received(server: SymbolicServer, event: SymbolicEvent) -> dict[str, Expr]
 
 def of_unchecked(server: SymbolicServer, event: SymbolicEvent) -> dict[str, Expr]:
     """Further facts, by name, for servers that check less than the core: an acknowledged index is
-    in the leader's log, and the last index that a log shares with a request decides whether they
-    agree."""
+    in the leader's log, the last index that a log shares with a request decides whether they agree,
+    and no snapshot conflicts with a committed entry."""
     reply = request = event.message
     log = server.log
     shared = Min(log.length, last_new_index(request))
@@ -119,7 +131,18 @@ def of_unchecked(server: SymbolicServer, event: SymbolicEvent) -> dict[str, Expr
         Equal(message_term(reply), server.current_term),
         Equal(server.role, LEADER),
     )
+    included = last_included_index(request)
+    is_old_snapshot = And(
+        event.is_receipt,
+        Equal(kind(request), INSTALL_SNAPSHOT),
+        server.current_term <= message_term(request),
+        log.base <= included,
+        Or(included <= server.commit_index, Equal(included, log.base)),
+    )
     return {
+        "snapshot-has-committed-entry": Implies(
+            is_old_snapshot, log.has_term(included, last_included_term(request))
+        ),
         "acknowledgement-is-in-log": Implies(is_current, match_index(reply) <= log.length),
         "last-shared-entry-decides": Implies(is_alike, ForAll(("Int",), agrees)),
     }

@@ -132,18 +132,19 @@ class Induction:
         self._given: dict[Sym, frozenset[Sym]] = {}
         """By the formula of an invariant: its candidates, as goals."""
         self._general: dict[tuple[int, str, Description], list[Generalised]] = {}
+        self._unique: dict[Shape, Shape] = {}
         self.shapes: dict[int, dict[Shape, None]] = {}
         self._arrivals: dict[int, dict[Arrival, None]] = {}
         self.transitions: list[Transition] = []
         self._possible: dict[int, Path] = {}
         """The ids of the paths that were found possible. Invariants only get weaker."""
         self._samples = list(samples(subject, initial))
-        for node, state in initial.items():
-            self._layout.learn("self", state, node, "follower")
         for node, role, result in self._samples:
             self._layout.learn("self", result.server, node, role)
             for sent in result.sent:
                 self._layout.learn(_name_of(sent), sent.description, (node, sent.destination))
+        for node, state in initial.items():
+            self._layout.learn("self", self._layout.with_encodings("self", state), node, "follower")
         self._layout.settle()
 
     def run(self) -> None:
@@ -175,8 +176,13 @@ class Induction:
             self._layout.learn(name, value, owner)
             if self._layout.version != version:
                 raise _LayoutChanged
-            self._general[key] = list(generalised(self._layout, name, value, node))
+            self._general[key] = self._shapes_of(name, value, node)
         return self._general[key]
+
+    def _shapes_of(self, name: str, value: Description, node: int) -> list[Generalised]:
+        """Equal shapes become one object, so that they have one signature, and one invariant."""
+        found = generalised(self._layout, name, value, node)
+        return [it._replace(shape=self._unique.setdefault(it.shape, it.shape)) for it in found]
 
     def invariant(self, shape: Shape, node: int | None = None) -> Invariant:
         """The invariant of a server's shape; without ``node``, of a message's."""
@@ -233,7 +239,7 @@ class Induction:
                 if isqrt(seen[name, own_role] * SAMPLING) > isqrt(
                     (seen[name, own_role] - 1) * SAMPLING
                 ):
-                    for each in generalised(self._layout, name, value, holder):
+                    for each in self._shapes_of(name, value, holder):
                         _weaken_by_sample(
                             self.invariant(each.shape, holder if own_role else None), each
                         )
@@ -256,7 +262,8 @@ class Induction:
         self.transitions = []
         for node, paths in self.starts.items():
             for path in paths:
-                for start in self._generalised("self", path.value, node, node):
+                state = self._layout.with_encodings("self", path.value)
+                for start in self._generalised("self", state, node, node):
                     binding = start.binding | self._evidence.initial
                     conditions = (*path.conditions, start.when)
                     self._reach(node, start.shape, binding, TRUE, conditions)

@@ -25,7 +25,9 @@ class ServerNames:
         for place in fields[self.nodes[0]]:
             names = {node: own.get(place) for node, own in fields.items()}
             is_new = not any(self.node_of(each) for each in names.values())
-            if is_new and len({*names.values()} - {None}) == len(names):
+            if all(name == node - 1 for node, name in names.items()):
+                self._spellings[0] = names  # its servers are numbered from 0
+            elif is_new and len({*names.values()} - {None}) == len(names):
                 self._spellings.append(names)
 
     def node_of(self, value: object) -> int | None:
@@ -52,8 +54,8 @@ class ServerNames:
 def _constants(
     value: Description, place: tuple[Hashable, ...]
 ) -> Iterator[tuple[object, Hashable]]:
-    """The strings and constant tuples in the attributes of an object, with their places."""
-    if isinstance(value, Constant) and type(value.value) is str:
+    """The numbers, strings and constant pairs in the attributes of an object, with their places."""
+    if isinstance(value, Constant) and type(value.value) in (str, int):
         yield place, value.value
     elif isinstance(value, Compound):
         if value.kind is tuple and all(isinstance(each, Constant) for each in value.parts):

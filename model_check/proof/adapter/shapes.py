@@ -235,8 +235,12 @@ class _Generaliser:
             len(nodes): dict(enumerate(nodes)),
             len(nodes) + 1: {node: node for node in nodes},
         }
-        is_of_server = fields and fields[0].startswith("self") and Role.INTEGER in roles
-        is_numbers = all(integer_of(each) is not None for each in value.parts)
+        is_of_server = (
+            fields
+            and fields[0].startswith("self")
+            and not roles.isdisjoint((Role.INTEGER, Role.CHOICE))
+        )
+        is_numbers = all(kind_of(each) in (int, bool) for each in value.parts)
         return by_length.get(len(fields), {}) if is_of_server and is_numbers else {}
 
     def _rank(self, name: object) -> int:
@@ -262,9 +266,7 @@ class _Generaliser:
             return self._of_choice(value, own, place)
         if isinstance(value, OneOf):
             raise _Undecided(value)
-        if not (
-            isinstance(value, Constant) and self._names.node_of(value.value) and own.variety < 2
-        ):
+        if own.variety > 1 or not (own.is_route or place.field.startswith("self")):
             self._known.add((place.name, value))
         return value
 
