@@ -1,31 +1,35 @@
 """Explores the paths of a user's server: for its start, for its `state`, and for each event.
 
 A *case* is one event at all states of one shape, at one server. Its paths are explored under the
-basic candidates alone, so they stay valid while the other candidates are weakened. Some of them
-then cannot be taken from any state with the invariant, which `induction` finds out.
+basic candidates alone, which are cheap, and seldom weakened. So some of the paths cannot be taken
+from any state with the whole invariant, which `induction` finds out.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterator
 from dataclasses import dataclass
-from functools import partial
-from typing import Any, NamedTuple
+from functools import lru_cache, partial
+from typing import Any, Generic, NamedTuple, TypeVar
 
 from model_check.proof.adapter.loading import Subject
 from model_check.proof.adapter.names import ServerNames
 from model_check.proof.adapter.shapes import Shape
 from model_check.proof.adapter.steps import take_step
 from model_check.proof.adapter.views import ServerView, server_view, with_view_terms
-from model_check.proof.interpreter.terms import TRUE, Sym, conjunction, disjunction, ite
+from model_check.proof.interpreter.terms import TRUE, Sym, conjunction, conjuncts, disjunction, ite
 from model_check.proof.symbolic.branches import Snapshot, reading_only
 from model_check.proof.symbolic.descriptions import Compound, Constant, Description, Integer, OneOf
 from model_check.proof.symbolic.execution import RUN, ArbitraryError, Path
 from model_check.proof.symbolic.formulas import Replacer, unknown, unknowns_in
 from model_check.proof.symbolic.heap import built, described
 
+_Key = TypeVar("_Key")
+_Result = TypeVar("_Result")
+
 COMMAND = OneOf(unknown("command")(), (), may_be_text=True)
 INDEX = Integer(unknown("index")())
+_ARGUMENTS: dict[str, tuple[Description, ...]] = {"propose": (COMMAND,), "compact": (INDEX,)}
 
 
 class Arrival(NamedTuple):
@@ -72,9 +76,7 @@ def local_cases(subject: Subject, node: int, shape: Shape) -> Iterator[Case]:
         if event == "transfer":
             yield from (Case(node, shape, event, (Constant(each),)) for each in subject.nodes)
         else:
-            yield Case(
-                node, shape, event, {"propose": (COMMAND,), "compact": (INDEX,)}.get(event, ())
-            )
+            yield Case(node, shape, event, _ARGUMENTS.get(event, ()))
 
 
 def delivery(node: int, shape: Shape, arrival: Arrival) -> Case:
@@ -115,6 +117,30 @@ def step_paths(subject: Subject, case: Case, assumed: Sym) -> list[Path]:
     return _paths(
         assumed, step, (case.shape.signature, case.arrival and case.arrival.shape.signature)
     )
+
+
+class Explored(Generic[_Key, _Result]):
+    """Results of exploring paths. Each is kept as long as the assumptions that it has needed."""
+
+    def __init__(self) -> None:
+        self._results: dict[_Key, tuple[frozenset[Sym], _Result]] = {}
+
+    def result(
+        self, key: _Key, parts: tuple[Sym, ...], explore: Callable[[Sym], _Result]
+    ) -> _Result:
+        """The result of ``explore`` for the conjunction of ``parts``."""
+        assumed, given = _joined(parts)
+        known = self._results.get(key)
+        if known is None or not known[0] <= given:
+            result = explore(assumed)
+            known = self._results[key] = given & RUN.needed, result
+        return known[1]
+
+
+@lru_cache(maxsize=1 << 10)
+def _joined(parts: tuple[Sym, ...]) -> tuple[Sym, frozenset[Sym]]:
+    assumed = conjunction(parts)
+    return assumed, frozenset(conjuncts(assumed))
 
 
 class Shown(NamedTuple):

@@ -72,7 +72,7 @@ def example_step(induction: Induction, transition: Transition, example: Example)
     case = transition.case
     nodes = induction.names.by_rank(case.node)
     state: dict[str, Any] = {}
-    if view := induction.shown(case.node, case.shape).renamed("before").view:
+    if view := induction.shown_before(case).view:
         rank = example.value(view.vote)
         state = {
             "current_term": example.value(view.term),

@@ -4,14 +4,15 @@ from __future__ import annotations
 
 import ast
 from collections import Counter
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from contextlib import suppress
 from functools import cache
 from pathlib import Path as FilePath
 
 from model_check.proof.adapter.examples import example_step, in_words, least_example
 from model_check.proof.adapter.goals import FIRST_REMOVED
-from model_check.proof.adapter.induction import ROUNDS, Induction, Successor, Transition
+from model_check.proof.adapter.induction import Induction, Successor, Transition
+from model_check.proof.adapter.invariants import ROUNDS
 from model_check.proof.adapter.result import CodeLine, FailedGoal, Refusal, Threshold
 from model_check.proof.interpreter.terms import FALSE, Sym
 from model_check.proof.symbolic.execution import RUN, Place, Refused, note_traceback
@@ -59,7 +60,6 @@ def error_text(error: BaseException) -> str:
 
 def _given(successor: Successor, goal: Sym) -> tuple[Sym, ...]:
     """The hypotheses for a goal."""
-    assert successor.goals is not None
     definitions = successor.goals.definitions
     is_needed = any(each.name.startswith(FIRST_REMOVED) for each in unknowns_in(goal))
     return *successor.conditions, *[definitions] * is_needed
@@ -102,8 +102,6 @@ class Failures:
             self._failing.setdefault(key, []).append((transition, transition.conditions))
 
     def _check_rules(self, transition: Transition, successor: Successor) -> None:
-        if successor.goals is None:  # the failure of `state` is a transition of its own
-            return
         goals = successor.goals.goals
         self.goals += len(goals)
         assumed = self._induction.assumed(transition.case.node, transition.case.shape)
@@ -136,7 +134,7 @@ class Failures:
             if number < MOST_REPORTED:
                 with suppress(TooLarge):
                     example = least_example(self._induction, transition, conditions)
-                    step = example and example_step(self._induction, transition, example)
+                    step = example_step(self._induction, transition, example) if example else None
             path = tuple(map(code_line, transition.path.places))
             error = transition.path.error
             if error is None:

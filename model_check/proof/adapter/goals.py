@@ -43,7 +43,7 @@ from spec.proof.actions.action import READ, SERVER
 from spec.proof.decomposition import step_hypotheses
 from spec.proof.guards import READ_GUARDS
 from spec.proof.logic.formulas import And, Expr, constant, subexpressions
-from spec.proof.received import of_unchecked, of_received
+from spec.proof.received import of_received, of_unchecked
 from spec.proof.state import PRE
 from spec.proof.step import ANY_STEP, SymbolicServer
 from spec.proof.vocabulary import ASSUMPTIONS, SCALARS

@@ -10,9 +10,9 @@ from __future__ import annotations
 
 import json
 import re
-from contextlib import suppress
 from collections import Counter, defaultdict, deque
 from collections.abc import Hashable, Iterable, Iterator
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from enum import Enum, auto
 

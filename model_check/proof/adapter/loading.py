@@ -68,6 +68,11 @@ class Subject:
     """Its reply to ``init``."""
     uncovered: tuple[str, ...]
 
+    @property
+    def has_snapshots(self) -> bool:
+        """Whether a log may discard entries."""
+        return "compact" in self.events or "snapshots" in self.declared.get("features", ())
+
     def start(self, node: int) -> Any:
         """A new server, in the symbolic run."""
         nodes = hooks.sequence(list(self.nodes))

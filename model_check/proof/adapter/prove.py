@@ -144,10 +144,10 @@ def _assumptions(subject: Subject) -> Iterator[str]:
 def _invariants(induction: Induction) -> Iterator[str]:
     """The invariants of the first server, each after the role of its shape."""
     node = induction.subject.nodes[0]
-    lines = {}
+    lines: dict[str, None] = {}
     for shape in induction.shapes[node]:
-        view = induction.shown(node, shape).view
+        view = induction.abstraction.shown(node, shape).view
         role = _ROLES[view.role.data] if view and view.role.op == "number" else "server"
-        for candidate in induction.invariant(shape, node).candidates:
+        for candidate in induction.abstraction.invariant(shape, node).candidates:
             lines[f"{role}: {in_words(candidate.formula, induction.names.by_rank(node))}"] = None
     yield from lines

@@ -58,7 +58,7 @@ class Replayer:
         case = transition.case
         server = ConcreteValues(example).make(case.shape.description)
         arguments = [ConcreteValues(example).make(each) for each in case.arguments]
-        shown = self._induction.shown(case.node, case.shape).renamed("before")
+        shown = self._induction.shown_before(case)
         nodes = self._induction.names.by_rank(case.node)
         try:
             if shown.view and not _shows(server.state(), shown.view, example, nodes):
