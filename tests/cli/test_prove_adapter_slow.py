@@ -13,6 +13,7 @@ from raft_ref.entry import HOME
 from spec import formats
 from tests.cli.test_prove_adapter import valid_report
 from tests.support.answers import answer, flat, replay_in  # noqa: F401
+from tests.support.paths import PEERS
 from tests.support.projects import raft_ref, write  # noqa: F401
 from tests.support.tinyraft import BUGS, write_tinyraft
 from tests.support.tutorials import first_part, shell
@@ -31,6 +32,12 @@ def test_the_benchmark_proves_both_rafts_for_three_sizes(tmp_path):
     Draft202012Validator(formats.schema("bench_prove_report")).validate(report)
     assert [each["servers"] for each in report["proofs"]] == [3, 4, 5] * 2
     assert all(0 < each["memory_bytes"] < 2 * 2**30 for each in report["proofs"])
+
+
+def test_our_own_core_is_proved_by_a_second_reading(raft_ref):  # noqa: F811
+    adapter = str(PEERS / "own_core/adapter.py")
+    code, printed = raft_ref("prove", "--servers=3", "--", sys.executable, adapter)
+    assert (code, printed.startswith("proved")) == (0, True), printed
 
 
 @pytest.mark.parametrize("bug", BUGS)

@@ -228,6 +228,11 @@ class _Generaliser:
     def _servers_of_list(self, value: Compound | Subset, fields: list[str]) -> dict[int, int]:
         """By position, the server that each number of a list is probably about."""
         roles = {self._layout.fields[each].role for each in fields} if is_list(value) else set()
+        match value:
+            case Compound(parts=(Constant(name), _)) if value.kind is tuple:  # a server's number
+                is_known = self._layout.fields[fields[0]].role is Role.KNOWN
+                if is_known and Role.INTEGER in roles and (node := self._names.node_of(name)):
+                    return {1: node} if fields[0].startswith("self") else {}
         nodes = self._names.nodes
         peers = self._names.by_rank(self._own)[1:]
         by_length = {
