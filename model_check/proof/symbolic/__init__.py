@@ -6,13 +6,15 @@ without being followed is refused.
 
 - `importing` has each module rewritten, by `rewriting`, `expressions` and `variables`. The new code
   calls `hooks`.
-- `execution` explores the paths. `solver` decides which are possible, with the `instances` of
-  quantifiers over the terms of `formulas`.
+- `execution` explores the paths. `prover` decides which are possible, and `solver` finds examples.
+  Both use the `instances` of quantifiers over the terms of `formulas`.
 - `stand_ins` has the base of all stand-ins, and that of data whose content is not followed. The
-  others are in `scalars`, `lists`, `subsets`, `encodings` and `iteration`.
-- `heap` turns live `objects` into immutable `descriptions`, and back. `branches` uses that to merge
-  paths, and `loops` with `loop_heads` to summarise a loop of unknown length.
-- `calls` decides what a call runs. `library` has the models of Python's library, which use
-  `operations`, `texts`, and the `python_models` with their `primitives`.
+  others are in `scalars` with its `arithmetic`, `lists`, `subsets`, `encodings` and `iteration`.
+- `heap` turns live `objects` into immutable `descriptions`, and back. `sameness` compares those.
+  `branches` uses them to merge paths, and `loops` with `loop_heads` to summarise a loop of unknown
+  length.
+- `calls` decides what a call runs. `classes` redirects the calls that Python makes itself.
+- `library` lists the models of Python's library. They are in `built_ins`, `operations`, `texts`,
+  and the `python_models` with their `primitives`.
 - `concrete` makes plain values from a solver's example, and compares them with a description.
 """

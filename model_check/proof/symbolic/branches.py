@@ -17,6 +17,7 @@ from typing import Any, ClassVar
 from model_check.proof.interpreter.terms import Sym, conjunction
 from model_check.proof.symbolic.descriptions import (
     ATOMS,
+    Address,
     Constant,
     Description,
     Rows,
@@ -28,7 +29,7 @@ from model_check.proof.symbolic.heap import Builder, Describer
 from model_check.proof.symbolic.objects import Contents, contents, fill, is_value_kind
 from model_check.proof.symbolic.stand_ins import StandIn, Store, SubsetStore
 
-_VIEWS = (type({}.keys()), type({}.values()), type({}.items()))
+_VIEWS: tuple[type, ...] = (type({}.keys()), type({}.values()), type({}.items()))
 _RESULT = (-1,)
 """The address of what a part returns. That of an object of the snapshot is its number."""
 
@@ -83,7 +84,9 @@ class Snapshot:
                 continue
             seen[id(thing)] = thing
             waiting += self._add(thing)
-        self._addresses = {id(each): (number,) for number, each in enumerate(self.objects)}
+        self._addresses: dict[int, Address] = {
+            id(each): (number,) for number, each in enumerate(self.objects)
+        }
 
     def _add(self, thing: Any) -> Sequence[Any]:
         """Take note of an object, and return its parts."""

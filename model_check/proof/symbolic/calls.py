@@ -6,16 +6,14 @@ no code that the prover has not seen can read a stand-in, a clock or a file.
 
 from __future__ import annotations
 
-import dataclasses
 import logging
 import operator
 import os
 import re
-import sys
 from collections import deque
 from collections.abc import Callable, KeysView, ValuesView
 from enum import Enum
-from functools import _lru_cache_wrapper, cache, cached_property, partial
+from functools import _lru_cache_wrapper, partial, reduce
 from inspect import CO_VARARGS
 from types import (
     BuiltinFunctionType,
@@ -31,19 +29,19 @@ from types import (
 from typing import Any, NoReturn, get_origin
 
 from model_check.proof.symbolic import library, texts
-from model_check.proof.symbolic.branches import Snapshot
+from model_check.proof.symbolic.classes import is_generated, is_rewritten, prepare_class
 from model_check.proof.symbolic.descriptions import Constant, Rows
 from model_check.proof.symbolic.encodings import BYTES, Encoded
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.heap import is_constant
 from model_check.proof.symbolic.iteration import PRODUCER, as_generated, require_restorable
 from model_check.proof.symbolic.lists import sequence
-from model_check.proof.symbolic.objects import is_transparent, is_value_kind
+from model_check.proof.symbolic.objects import is_transparent
 from model_check.proof.symbolic.operations import (
     MISSING,
-    identical,
     is_known_key,
     is_stand_in,
+    item,
     key_among,
     wrapped,
 )
@@ -66,7 +64,8 @@ _CONTAINERS = (
     ValuesView,
 )
 _LOGGING = frozenset({"debug", "info", "warning", "warn", "error", "exception", "critical", "log"})
-_GENERATED = re.compile(r"<string>|<attrs generated")
+_OBJECT_METHODS = ("__init__", "__init_subclass__", "__getattribute__", "__new__", "__eq__")
+_TAKING_ITERABLES = ("update", "extend", "union", "intersection", "difference", "__init__")
 
 
 def callee(function: Any) -> Any:
@@ -83,7 +82,7 @@ def callee(function: Any) -> Any:
         return function
     if kind is partial:
         return partial(callee(function.func), *function.args, **function.keywords)
-    if type(getattr(kind, "__call__", None)) is FunctionType and is_transparent(kind):  # noqa: B004
+    if callable(function) and type(kind.__call__) is FunctionType and is_transparent(kind):
         return callee(function.__call__)
     return _of_library(function)
 
@@ -97,7 +96,7 @@ def call_with_items(function: Any, /, *items: Any, **keywords: Any) -> Any:
     is_method = type(function) is MethodType
     own = function.__func__ if is_method else function
     takes_rows = (
-        _is_rewritten(own)
+        is_rewritten(own)
         and own.__code__.co_name != "<lambda>"
         and own.__code__.co_flags & CO_VARARGS
         and own.__code__.co_argcount <= is_method + kinds.index(Rows)
@@ -121,7 +120,9 @@ def _modelled(function: Any, model: Any, /, *arguments: Any, **keywords: Any) ->
 
 
 def _of_library(function: Any) -> Any:
-    if type(function).__hash__ is not None and (model := library.models().get(function)):
+    is_hashable = type(function).__hash__ is not None
+    model = library.models().get(function) if is_hashable else None
+    if model is not None:
         return partial(_modelled, function, model)
     if not callable(function) or any(function is each for each in library.TRANSPARENT):
         return function
@@ -130,14 +131,28 @@ def _of_library(function: Any) -> Any:
     if isinstance(function, type):
         return _of_class(function)
     if isinstance(function, operator.attrgetter | operator.itemgetter):
-        return function
+        return partial(_got, function)
     if isinstance(function, _lru_cache_wrapper):
         return partial(_cached, function)
     if isinstance(function, MethodDescriptorType | WrapperDescriptorType):
-        return lambda own, *others, **named: callee(
-            getattr(real(own), function.__name__) if is_stand_in(own) else function.__get__(own)
-        )(*others, **named)
+        return partial(_unbound, function)
     return _of_function(function)
+
+
+def _got(getter: Any, thing: Any) -> Any:
+    """Call an `operator.attrgetter` or `operator.itemgetter`."""
+    _, keys = getter.__reduce__()
+    if isinstance(getter, operator.itemgetter):
+        values = [item(thing, key) for key in keys]
+    else:
+        values = [reduce(library.models()[getattr], key.split("."), thing) for key in keys]
+    return values[0] if len(values) == 1 else tuple(values)
+
+
+def _unbound(method: Any, owner: Any, /, *arguments: Any, **keywords: Any) -> Any:
+    """Call a method that is written in C by its class, as in ``dict.get(owner, key)``."""
+    bound = getattr(real(owner), method.__name__) if is_stand_in(owner) else method.__get__(owner)
+    return callee(bound)(*arguments, **keywords)
 
 
 def _of_function(function: Any) -> Any:
@@ -153,28 +168,19 @@ def _of_function(function: Any) -> Any:
         return partial(library.on_known_values, function)
     if module in library.UNFOLLOWED_MODULES:
         return library.unfollowed
-    names = getattr(function, "__globals__", {})
-    is_of_dataclass = getattr(function, "__name__", "") in ("__init__", "__eq__") and _is_generated(
-        function
-    )
-    if names.get("__name__") in _DELEGATING_MODULES or is_of_dataclass:
-        if owner is not None and function.__name__ in MUTATING_METHODS:
-            RUN.require_writable(owner)
+    home = getattr(function, "__globals__", {}).get("__name__")
+    is_of_dataclass = is_generated(function) and function.__name__ in ("__init__", "__eq__")
+    if home in _DELEGATING_MODULES or is_of_dataclass:
         return partial(_natively, function)
     return _refuse(function)
 
 
-def _is_generated(function: Any) -> bool:
-    """Whether `dataclasses` has written a function."""
-    code = getattr(function, "__code__", None)
-    return bool(
-        code
-        and code.co_qualname.startswith("__create_fn__.")
-        and _GENERATED.match(code.co_filename)
-    )
-
-
-def _natively(function: Callable[..., Any], /, *arguments: Any, **keywords: Any) -> Any:
+def _natively(function: Any, /, *arguments: Any, **keywords: Any) -> Any:
+    """Call a function that only passes values on."""
+    if function.__name__ in MUTATING_METHODS:
+        RUN.require_writable(function.__self__ if type(function) is MethodType else arguments[0])
+    if function.__qualname__ == "_BaseExitStack.callback":
+        arguments = tuple(callee(each) if callable(each) else each for each in arguments)
     return as_generated(function(*arguments, **keywords))
 
 
@@ -184,7 +190,8 @@ def _of_logger(method: Any) -> Any:
         return texts.show
     if method.__name__ == "isEnabledFor":
         return lambda _: RUN.guess()
-    return method if method.__name__ in ("getChild", "setLevel") else _refuse(method)
+    is_configured = method.__name__ == "setLevel" and RUN.is_starting  # a step could read the level
+    return method if is_configured or method.__name__ == "getChild" else _refuse(method)
 
 
 def _of_method(method: Any, owner: Any) -> Any:
@@ -202,30 +209,22 @@ def _of_method(method: Any, owner: Any) -> Any:
         return lambda *_, **__: Encoded(BYTES, Constant(owner))
     if isinstance(owner, str | bytes | int | float | re.Pattern):
         return partial(library.on_known_values, method)
-    is_of_object = name in (
-        "__init__",
-        "__init_subclass__",
-        "__getattribute__",
-        "__new__",
-        "__eq__",
-    )
     is_known = isinstance(owner, BaseException | type) or is_transparent(type(owner))
-    return method if is_of_object and is_known else _refuse(method)
+    return method if name in _OBJECT_METHODS and is_known else _refuse(method)
 
 
 def _formatted(template: str, /, *values: Any, **named: Any) -> Any:
     def make(*own: Any) -> str:
-        return template.format(
-            *own[: len(values)], **dict(zip(named, own[len(values) :], strict=True))
-        )
+        positional, others = own[: len(values)], own[len(values) :]
+        return template.format(*positional, **dict(zip(named, others, strict=True)))
 
     return texts.text_from(make, *values, *named.values())
 
 
 def _joined(separator: str, parts: Any) -> Any:
-    values = Unknown(list) if type(parts) is Unknown else RUN.models.to_list(parts)
-    if type(values) is Unknown:
+    if type(parts) is Unknown:
         return Unknown(str)
+    values = RUN.models.to_list(parts)
     if not values.is_known:
         texts.require_strings(values.items)
         return Unknown(str)
@@ -241,10 +240,10 @@ def _on_container(method: Any, owner: Any, /, *arguments: Any, **keywords: Any) 
         owner[:] = RUN.models.sorted_list(owner, **keywords)
         return None
     given = [as_generated(each) for each in arguments]
-    if name in ("update", "extend", "union", "intersection", "difference", "__init__"):
+    if name in _TAKING_ITERABLES:
         given = [real(each) for each in given]
-        for each in given:
-            require_restorable(each)
+    for each in given:
+        require_restorable(each)
     is_lookup = name in ("get", "pop", "discard") and isinstance(owner, dict | set)
     if is_lookup and given and not is_known_key(given[0]):
         given[0] = key_among(owner, given[0])
@@ -271,16 +270,12 @@ def _of_class(kind: type) -> Any:
         return lambda value: kind(_member_value(kind, value))
     if issubclass(kind, BaseException):
         return kind
-    if not is_transparent(kind) or (
-        type(kind).__call__ is not type.__call__ and not _is_rewritten(type(kind).__call__)
-    ):
+    maker: object = type(kind).__call__
+    is_made_plainly = maker is type.__call__ or is_rewritten(maker)
+    if not (is_transparent(kind) and is_made_plainly):
         return _refuse(kind)
     prepare_class(kind)
     return kind
-
-
-def _is_rewritten(function: Any) -> bool:
-    return type(function) is FunctionType and function.__code__.co_filename in RUN.files
 
 
 def _member_value(kind: Any, value: Any) -> Any:
@@ -290,63 +285,6 @@ def _member_value(kind: Any, value: Any) -> Any:
     if found is MISSING:
         raise ValueError(f"the value is not a valid {kind.__name__}")
     return found
-
-
-@cache
-def prepare_class(kind: type) -> None:
-    """Redirect the calls that Python makes for a class without any rewritten code in between."""
-    for base in kind.__mro__:
-        own = vars(base)
-        if _is_rewritten(own.get("__len__")) and not hasattr(base, "__bool__"):
-            base.__bool__ = _is_filled  # type: ignore[attr-defined]
-        if base is kind and kind.__eq__ is object.__eq__ and _is_users(kind):
-            _compare_by_identity(kind)
-        for member in own.values():
-            if type(member) is cached_property and _is_rewritten(member.func):
-                member.func = partial(_cached_value, member.func)
-        if dataclasses.is_dataclass(base) and _is_generated(own.get("__init__")):
-            factories = [each.default_factory for each in dataclasses.fields(base)]
-            for cell in own["__init__"].__closure__ or ():
-                if any(cell.cell_contents is it is not dataclasses.MISSING for it in factories):
-                    cell.cell_contents = partial(RUN.models.called, cell.cell_contents)
-
-
-def _cached_value(function: Any, thing: object) -> Any:
-    """Compute a `cached_property`, which Python stores even in an object that must not change."""
-    value = function(thing)
-    if RUN.is_on and not is_constant(value):
-        if id(thing) in RUN.shared:
-            RUN.require_writable(thing)
-        elif (id(thing) in RUN.frozen or is_value_kind(type(thing))) and Snapshot(value).objects:
-            RUN.refuse("a mutable object in the cache of a frozen one", "Use `property`.")
-    return value
-
-
-def _is_users(kind: type) -> bool:
-    return getattr(sys.modules.get(kind.__module__), "__file__", None) in RUN.files
-
-
-def _compare_by_identity(kind: Any) -> None:
-    """Make ``==`` follow ``is``, since each read of an entry builds a new object."""
-
-    def equals(own: object, other: object) -> Any:
-        is_equal = super(kind, own).__eq__(other)
-        is_open = is_equal is NotImplemented and RUN.is_on and type(other) is type(own)
-        return identical(own, other) if is_open else is_equal
-
-    def hashed(own: object) -> int:
-        if RUN.is_on and id(own) in RUN.frozen:
-            RUN.refuse("an entry as a key of a dict or a member of a set", "Use its index.")
-        return int(super(kind, own).__hash__())
-
-    kind.__eq__ = equals
-    if kind.__hash__ is object.__hash__:
-        kind.__hash__ = hashed
-
-
-def _is_filled(thing: Any) -> bool:
-    """The truth of an object that has only ``__len__``, whose result Python wants as an integer."""
-    return bool(type(thing).__len__(thing) != 0)
 
 
 def _refuse(function: Any) -> Callable[..., NoReturn]:

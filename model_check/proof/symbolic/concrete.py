@@ -9,6 +9,7 @@ import base64
 import json
 import pickle
 from collections.abc import Callable, Iterator
+from functools import partial
 from typing import Any
 
 from model_check.proof.interpreter.terms import term_of
@@ -65,7 +66,7 @@ class ConcreteValues:
             for position in map(term_of, range(length)):
                 forms = (form for when, form in part.cases() if self._holds(at(when, position)))
                 form = next(forms, part.forms[0])
-                yield with_terms(form, lambda it, at_=position: at(it, at_)), (*address, place)  # type: ignore[misc]
+                yield with_terms(form, partial(at, position=position)), (*address, place)
 
     def _holds(self, formula: Any) -> bool:
         return bool(self._example.value(formula))
@@ -127,12 +128,15 @@ class ConcreteValues:
             case Compound():
                 return self._matches_compound(value, real, address)
             case Subset():
-                own = self._subset(value)
-                is_alike = type(real) is value.kind and len(own) == len(real) and {*own} == {*real}
-                return is_alike and (value.kind is not dict or own == real)
+                return type(real) is value.kind and self._has_same_members(value, real)
             case _:
                 own = self.make(value)
                 return own is real or (type(own) is type(real) in ATOMS and own == real)
+
+    def _has_same_members(self, value: Subset, real: Any) -> bool:
+        own = self._subset(value)
+        is_alike = len(own) == len(real) and {*own} == {*real}
+        return is_alike and (value.kind is not dict or own == real)
 
     def _matches_compound(self, value: Compound, real: Any, address: Address) -> bool:
         kind = value.kind

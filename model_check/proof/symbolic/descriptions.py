@@ -13,17 +13,8 @@ from enum import Enum
 from functools import cache
 from typing import Any, TypeAlias
 
-from model_check.proof.interpreter.terms import (
-    FALSE,
-    TRUE,
-    ZERO,
-    Sym,
-    conjunction,
-    disjunction,
-    ite,
-    term_of,
-)
-from model_check.proof.symbolic.formulas import POSITION, always, at, within
+from model_check.proof.interpreter.terms import FALSE, TRUE, ZERO, Sym, disjunction, ite, term_of
+from model_check.proof.symbolic.formulas import POSITION, at
 
 Address: TypeAlias = tuple[int, ...]
 """The way to a part of a description: the number of a part, of a part of that, and so on."""
@@ -39,7 +30,7 @@ class Constant:
     value: Any
 
     @property
-    def _key(self) -> Hashable:
+    def _key(self) -> object:
         return (type(self.value), self.value) if type(self.value) in ATOMS else id(self.value)
 
     def __eq__(self, other: object) -> bool:
@@ -333,50 +324,3 @@ def concatenated(first: Rows, second: Rows) -> Rows:
         return second if first.length is ZERO else first
     moved = second.part(-first.length, second.length)
     return merged_rows(first.length > POSITION, first, moved, first.length + second.length)
-
-
-def are_same(first: Description, second: Description) -> Sym:
-    """A formula that implies that two values have the same structure and content. It is false of
-    opaque values."""
-    one, other = integer_of(first), integer_of(second)
-    if one is not None and other is not None:
-        return one.equals(other)
-    left, right = as_one_of(first), as_one_of(second)
-    if left and right:
-        return left.code.equals(right.code)
-    match first, second:
-        case Compound(), Compound() if len(first.parts) == len(second.parts):
-            is_alike = term_of((first.kind, first.keys) == (second.kind, second.keys))
-            return is_alike & conjunction(map(are_same, first.parts, second.parts))
-        case Rows(), Rows():
-            agree = within(POSITION, first.length).implies(have_same_element(first, second))
-            return first.length.equals(second.length) & always(agree)
-        case _:
-            return term_of(first == second and not isinstance(first, Opaque))
-
-
-def have_same_element(first: Rows, second: Rows) -> Sym:
-    """Whether the elements of two lists at `POSITION` are the same."""
-    return disjunction(
-        when & also & are_same(one, other)
-        for when, one in first.cases()
-        for also, other in second.cases()
-    )
-
-
-def are_comparable(first: Description, second: Description) -> bool:
-    """Whether two values also differ whenever `are_same` is false."""
-    if integer_of(first) is not None and integer_of(second) is not None:
-        return True
-    match first, second:
-        case Compound(), Compound():
-            is_alike = (first.kind, first.keys) == (second.kind, second.keys)
-            # Equal lists may be split into rows at different places.
-            is_split = sum(isinstance(each, Rows) for each in first.parts) > 1
-            if not is_alike or is_split or len(first.parts) != len(second.parts):
-                return False
-            return all(map(are_comparable, first.parts, second.parts))
-        case Rows(), Rows():
-            return all(are_comparable(one, other) for one in first.forms for other in second.forms)
-        case _:
-            return bool(as_one_of(first) and as_one_of(second))

@@ -24,8 +24,6 @@ from model_check.proof.symbolic.descriptions import (
     OneOf,
     Rows,
     Subset,
-    are_comparable,
-    are_same,
     code_of,
     with_codes,
     within_description,
@@ -33,6 +31,7 @@ from model_check.proof.symbolic.descriptions import (
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.heap import Describer, Encoding, built
 from model_check.proof.symbolic.objects import Attribute, is_value_kind
+from model_check.proof.symbolic.sameness import are_same, may_be_same
 from model_check.proof.symbolic.stand_ins import (
     ARITHMETIC,
     ORDERINGS,
@@ -90,8 +89,10 @@ class Encoded(StandIn):
     def __eq__(self, other: object) -> bool:
         if type(other) is Encoded:
             both = self.description(), other.description()
-            # Values of different structure may still have the same text.
-            return RUN.decide(are_same(*both)) or (not are_comparable(*both) and RUN.guess())
+            surely, possibly = are_same(*both), may_be_same(*both)
+            if RUN.decide(surely):
+                return True
+            return possibly is not surely and RUN.decide(possibly) and RUN.guess()
         return (type(other) is Unknown or isinstance(other, self.encoding.kind)) and RUN.guess()
 
     def __ne__(self, other: object) -> bool:
@@ -171,7 +172,7 @@ def pickled(value: object, *_: object, **__: object) -> Encoded:
 
 
 def _transformed(value: Description, change: Callable[[Description], Description]) -> Description:
-    """A description in which each part is changed, from the inside out, but not within encodings."""
+    """A description in which each part is changed, inner ones first, but not within encodings."""
     if isinstance(value, Rows):
         forms = tuple(_transformed(each, change) for each in value.forms)
         return dataclasses.replace(value, forms=forms)

@@ -9,6 +9,7 @@ from typing import Any, TypeVar
 
 from model_check.proof.symbolic.hooks import NAME
 from model_check.proof.symbolic.operations import names_of_stand_ins
+from model_check.proof.symbolic.variables import read
 
 _N = TypeVar("_N", bound=ast.AST)
 _Comprehension = ast.ListComp | ast.SetComp | ast.DictComp | ast.GeneratorExp
@@ -61,8 +62,24 @@ def mapped(node: _N, change: Callable[[Any], Any]) -> _N:
     return result
 
 
-def _function(parameters: list[str], body: ast.expr) -> ast.expr:
+def lambda_of(parameters: list[str], body: ast.expr) -> ast.expr:
+    """A lambda with these parameters."""
     return ast.Lambda(ast.arguments([], [*map(ast.arg, parameters)], None, [], [], None, []), body)
+
+
+def _keeps_its_variable(node: _Comprehension) -> bool:
+    """Whether an element may be a lambda that reads a variable of its comprehension. In Python,
+    all such lambdas share that variable; here, each would have its own."""
+    inner = list(ast.walk(node))
+    keys = {each.value for each in inner if isinstance(each, ast.keyword) and each.arg == "key"}
+    targets = (part for clause in node.generators for part in ast.walk(clause.target))
+    variables = {each.id for each in targets if isinstance(each, ast.Name)}
+    for each in inner:
+        if isinstance(each, ast.Lambda) and each not in keys:
+            parameters = {it.arg for it in ast.walk(each.args) if isinstance(it, ast.arg)}
+            if variables & (read(each.body) - parameters):
+                return True
+    return False
 
 
 class ExpressionRewriter:
@@ -200,8 +217,13 @@ class ExpressionRewriter:
         """``(x for x in xs if c)`` becomes a function that passes each x to the body of a loop."""
         if any(each.is_async for each in node.generators) or self._leaks_variable(node):
             return unsupported("`:=` for a variable outside a comprehension", "Use a `for` loop.")
-        is_dict = isinstance(node, ast.DictComp)
-        element = ast.Tuple([node.key, node.value], ast.Load()) if is_dict else node.elt  # type: ignore[union-attr]
+        if _keeps_its_variable(node):
+            what = "a `lambda` that outlives the variable of its comprehension"
+            return unsupported(what, "Give it the variable as a default: `lambda x=x: ...`.")
+        if isinstance(node, ast.DictComp):
+            element: ast.expr = ast.Tuple([node.key, node.value], ast.Load())
+        else:
+            element = node.elt
         result: ast.expr = ast.Call(load("__consumer__"), [self.visit(element)], [])
         for clause in reversed(node.generators):
             for test in reversed(clause.ifs):
@@ -212,8 +234,8 @@ class ExpressionRewriter:
             body = ast.Subscript(ast.ListComp(result, [binding]), ast.Constant(0), ast.Load())
             is_first = clause is node.generators[0]
             source = load("__source__") if is_first else self.visit(clause.iter)
-            result = hook("each", source, _function(["__element__"], body))
-        producer = _function(["__source__", "__consumer__"], result)
+            result = hook("each", source, lambda_of(["__element__"], body))
+        producer = lambda_of(["__source__", "__consumer__"], result)
         generator = hook("generated", self.visit(node.generators[0].iter), producer)
         kind = _COLLECTED.get(type(node))
         return hook("collected", ast.Constant(kind), generator) if kind else generator

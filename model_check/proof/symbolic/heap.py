@@ -7,7 +7,7 @@ An object that is met twice is described once, and referred to by its address: a
 from __future__ import annotations
 
 import logging
-from collections.abc import Hashable, Iterable
+from collections.abc import Iterable
 from dataclasses import dataclass
 from enum import Enum
 from functools import reduce
@@ -37,7 +37,7 @@ from model_check.proof.symbolic.objects import assembled, blank, contents, fill,
 from model_check.proof.symbolic.scalars import choice, decided, number
 from model_check.proof.symbolic.stand_ins import ListStore, StandIn, Store, SubsetStore, Unknown
 
-_UNCHANGING = (Enum, type, ModuleType, logging.Logger, BaseException)
+_UNCHANGING = (Enum, type, ModuleType, logging.Logger)
 _DEEPEST = 60
 
 
@@ -64,7 +64,7 @@ class Describer:
     def describe(self, thing: Any, address: Address = ()) -> Description:
         """The description of a value that lies at an address."""
         kind = type(thing)
-        if kind in ATOMS or issubclass(kind, _UNCHANGING):
+        if kind in ATOMS or issubclass(kind, _UNCHANGING) or _is_plain_error(thing):
             return Constant(thing)
         if kind is Rows:
             return thing  # type: ignore[no-any-return]
@@ -120,7 +120,16 @@ class Describer:
         return Subset(thing.kind, (*thing.has,), (*thing.has.values(),), parts, thing.is_sorted)
 
 
-def _as_key(key: Any) -> Hashable:
+def _is_plain_error(thing: object) -> bool:
+    """Whether a value is an exception that holds nothing that varies, but for its text."""
+    if not issubclass(type(thing), BaseException):
+        return False
+    assert isinstance(thing, BaseException)
+    named = [value for name, value in vars(thing).items() if name.isidentifier()]
+    return all(type(each) is Unknown or is_constant(each) for each in (*thing.args, *named))
+
+
+def _as_key(key: Any) -> Any:
     """A key of a dict or a member of a set, as a constant."""
     if type(key) is str or type(key) is int or id(key) in RUN.shared:
         return key
@@ -130,7 +139,7 @@ def _as_key(key: Any) -> Hashable:
             f"a {type(key).__qualname__} as a key of a dict or a member of a set",
             "Name servers by numbers or strings.",
         )
-    return key  # type: ignore[no-any-return]
+    return key
 
 
 def is_constant(thing: object) -> bool:

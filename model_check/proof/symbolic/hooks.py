@@ -9,7 +9,8 @@ from types import FunctionType
 from typing import Any
 
 from model_check.proof.symbolic.branches import Signal
-from model_check.proof.symbolic.calls import call_with_items, callee, prepare_class
+from model_check.proof.symbolic.calls import call_with_items, callee
+from model_check.proof.symbolic.classes import prepare_class
 from model_check.proof.symbolic.execution import MOST_STATEMENTS, RUN, Place
 from model_check.proof.symbolic.iteration import (
     Body,

@@ -1,4 +1,4 @@
-"""Replaces the quantifiers of formulas by some of their instances, so that a solver can decide them.
+"""Replaces the quantifiers of formulas by some of their instances, so that z3 can decide them.
 
 The solver sees each quantifier ``exists k: p(k)`` as a constant. Two kinds of *laws* tie it to its
 meaning: if it is true, ``p`` holds of a new constant; and if ``p`` holds of a term, it is true.
@@ -80,9 +80,9 @@ def _witnessed(quantifier: Sym) -> Sym:
 
 @cache
 def _patterns(quantifier: Sym) -> tuple[tuple[SymFunction, int, int, Sym], ...]:
-    """For each ``f(..., sign * k + rest, ...)`` in the body: f, the place, the sign and the rest."""
+    """For each ``f(..., sign * k + rest, ...)`` in the body: f, the place, sign and rest."""
     key, body = quantifier.args
-    found = {}
+    found: dict[tuple[SymFunction, int, int, Sym], None] = {}
     for term in subterms([body], lambda each: key in each.free):
         for place, argument in enumerate(term.args if term.op == "apply" else ()):
             solved = solved_for(key, argument)
@@ -148,7 +148,7 @@ def _implication(condition: Sym, consequence: Sym) -> Sym:
 
 
 def laws_for(formulas: Iterable[Sym], rounds: int) -> list[Sym]:
-    """Laws for the quantifiers of ``formulas``. Each round uses the terms that the last has made."""
+    """Laws for the quantifiers of ``formulas``. Each round uses the terms of the last one."""
     instantiation = _Instantiation()
     for formula in formulas:
         instantiation.add(formula)

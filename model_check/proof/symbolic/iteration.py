@@ -14,6 +14,7 @@ from types import FunctionType, GeneratorType
 from typing import Any, TypeAlias
 
 from model_check.proof.interpreter.terms import ZERO, Sym, term_of
+from model_check.proof.symbolic.arithmetic import greater
 from model_check.proof.symbolic.branches import Signal, Snapshot, with_merged_paths
 from model_check.proof.symbolic.descriptions import Opaque, Rows
 from model_check.proof.symbolic.execution import RUN, StartOver
@@ -21,7 +22,7 @@ from model_check.proof.symbolic.formulas import within
 from model_check.proof.symbolic.heap import element_of
 from model_check.proof.symbolic.lists import SymbolicList, sequence
 from model_check.proof.symbolic.loops import run_loop
-from model_check.proof.symbolic.scalars import any_integer, greater, index_term, number, term_from
+from model_check.proof.symbolic.scalars import any_integer, index_term, number, term_from
 from model_check.proof.symbolic.stand_ins import StandIn, Unknown, may_raise
 from model_check.proof.symbolic.subsets import real
 
@@ -77,7 +78,8 @@ class SymbolicRange(StandIn):
         return RUN.decide(within((term - self.first) * self.stride, self.length))
 
     def __iter__(self) -> Iterator[Any]:
-        return iter(RUN.models.to_list(self))
+        elements: SymbolicList = RUN.models.to_list(self)
+        return iter(elements)
 
     __eq__ = __len__ = __getattr__ = StandIn.refuse
     __hash__ = StandIn.__hash__
@@ -103,8 +105,8 @@ def as_symbolic(known: range) -> SymbolicRange:
 class Generated:
     """A generator. It can be consumed once, by one loop or one call of `next`."""
 
-    def __init__(self, producer: Callable[[Body], Any]) -> None:
-        self.producer: Callable[[Body], Any] | None = producer
+    def __init__(self, producer: Callable[[Body], Any] | None) -> None:
+        self.producer = producer
         self.is_exhausted = False
         self._rest: list[Any] | None = None
 
@@ -124,7 +126,8 @@ class Generated:
         return signal
 
     def __iter__(self) -> Iterator[Any]:
-        return iter(RUN.models.to_list(self))
+        elements: SymbolicList = RUN.models.to_list(self)
+        return iter(elements)
 
     def __next__(self) -> Any:
         """Only a library calls this, in its loop over a class whose ``__iter__`` returns it."""
@@ -156,7 +159,7 @@ def as_generated(value: Any) -> Any:
     if not is_rewritten:
         return value
     if getgeneratorstate(value) != GEN_CREATED or id(value) in RUN.unrestorable:
-        return Generated(None)  # type: ignore[arg-type]  # it refuses any use
+        return Generated(None)  # it refuses any use
     Producer.is_expected = True
     return Generated(next(value).function)
 

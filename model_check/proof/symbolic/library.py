@@ -1,6 +1,6 @@
 """What the symbolic run knows of Python's library. A function that is not listed here is refused.
 
-- `MODELS` has a replacement for each function that must not see a stand-in.
+- `models` has a replacement for each function that must not see a stand-in.
 - `TRANSPARENT` functions only move values around, or apply operators to them.
 - The functions of `PURE_MODULES` run as they are on known values, and otherwise give `Unknown`.
 """
@@ -20,7 +20,6 @@ import heapq
 import itertools
 import json
 import logging
-import math
 import operator
 import os
 import pickle
@@ -35,36 +34,22 @@ import types
 import typing
 import uuid
 import warnings
-from collections import Counter, OrderedDict, defaultdict, deque
-from collections.abc import Callable, Iterator, Mapping
+from collections import Counter
+from collections.abc import Callable
 from functools import cache, partial
 from typing import Any
 
-from model_check.proof.interpreter.terms import term_of
 from model_check.proof.symbolic import encodings, operations, texts
+from model_check.proof.symbolic.built_ins import built_in_models
 from model_check.proof.symbolic.encodings import BASE64, BYTES, HEX, JSON, PICKLE, REPR, Encoded
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.heap import Encoding, built, copy_described, is_constant
-from model_check.proof.symbolic.iteration import (
-    Generated,
-    SymbolicRange,
-    as_generated,
-    range_of,
-    require_restorable,
-)
-from model_check.proof.symbolic.lists import SymbolicList, sequence
-from model_check.proof.symbolic.objects import assembled, blank, contents, fill, is_value_kind
+from model_check.proof.symbolic.iteration import Generated, as_generated, require_restorable
+from model_check.proof.symbolic.lists import SymbolicList
+from model_check.proof.symbolic.objects import contents
 from model_check.proof.symbolic.operations import is_stand_in
-from model_check.proof.symbolic.scalars import (
-    Choice,
-    Number,
-    any_integer,
-    decided,
-    number,
-    term_from,
-)
+from model_check.proof.symbolic.scalars import Choice, any_integer
 from model_check.proof.symbolic.stand_ins import Unknown, may_raise, require_no_function
-from model_check.proof.symbolic.subsets import SymbolicSubset, real, undecided
 
 PURE_MODULES = frozenset({"math", "zlib", "binascii", "re", "textwrap", "string", "statistics"})
 UNFOLLOWED_MODULES = frozenset({"hashlib", "_hashlib", "_blake2", "pprint", "traceback"})
@@ -85,6 +70,8 @@ def on_known_values(function: Callable[..., Any], *arguments: Any, **keywords: A
     given = [as_generated(each) for each in arguments]
     given = [RUN.models.to_list(it) if type(it) is Generated else it for it in given]
     require_no_function(*given, *keywords.values())
+    for each in given:
+        require_restorable(each)
     plain = [_as_plain(each) for each in given]
     if any(each is operations.MISSING for each in plain) or not is_constant((*keywords.values(),)):
         may_raise()
@@ -112,171 +99,6 @@ def unfollowed(*arguments: object, **keywords: object) -> Unknown:
     """A function without effects whose result is not followed."""
     require_no_function(*arguments, *keywords.values())
     return Unknown()
-
-
-# --- built-in functions --------------------------------------------------------------------------
-
-
-def _length(value: Any) -> Any:
-    if type(value) in (SymbolicList, SymbolicRange):
-        return number(value.length)
-    if type(value) is SymbolicSubset:
-        return value.size()
-    if type(value) is Choice and type(value := value.decided()) is not Choice:
-        return len(value)
-    if is_stand_in(value) and type(value) is not Number:
-        return any_integer(0)
-    if type(getattr(type(value), "__len__", None)) is not types.FunctionType:
-        return len(value)
-    count = RUN.models.called(type(value).__len__, value)
-    if count < 0:
-        raise ValueError("__len__() should return >= 0")
-    return count
-
-
-def _integer(value: Any = 0, *base: Any) -> Any:
-    if not base and (term := term_from(value)) is not None:
-        return number(term)
-    if type(value) is Choice and type(value := value.decided()) is not Choice:
-        return int(value, *base)
-    if not base and (inner := encodings.decoded(value, REPR)) and isinstance(inner[0], int):
-        return inner[0]
-    if not is_stand_in(value):
-        return int(value, *base)
-    if value.__class__ is not float:
-        may_raise()
-    return any_integer()
-
-
-def _rounding(function: Callable[..., Any], value: Any, *digits: Any) -> Any:
-    if type(value) is Unknown:
-        return Unknown(float) if digits else any_integer()
-    return function(value, *digits)
-
-
-def _is_instance(value: Any, kinds: Any) -> bool:
-    if type(value) is Choice:
-        is_text = isinstance("", kinds)
-        holds = value.satisfies(lambda it: isinstance(it, kinds), term_of(is_text))
-        return RUN.decide(holds)
-    if type(value) is Unknown and value.kind is None:
-        return RUN.guess()
-    if type(value) in (Generated, SymbolicRange) or not is_stand_in(value):
-        return isinstance(_EXAMPLES.get(type(value), value), kinds)
-    return issubclass(value.__class__, kinds)
-
-
-_EXAMPLES = {Generated: (each for each in ()), SymbolicRange: range(0)}
-
-
-def _type(value: Any, *others: Any) -> Any:
-    if others or (type(value) is Unknown and value.kind is None):
-        Unknown().refuse()
-    return value.__class__ if is_stand_in(value) else type(_EXAMPLES.get(type(value), value))
-
-
-def _get_attribute(thing: Any, name: Any, *default: Any) -> Any:
-    name = decided(name)
-    if name == "__dict__":
-        return operations.attributes(thing)
-    if not default:
-        return operations.attribute(thing, name)
-    if type(thing) is Unknown:
-        return Unknown()
-    try:
-        return operations.attribute(thing, name)
-    except AttributeError:
-        return default[0]
-
-
-def _is_callable(value: Any) -> bool:
-    if type(value) is Choice:
-        return RUN.decide(value.satisfies(callable))
-    if type(value) is Unknown and value.kind is None:
-        return RUN.guess()
-    return not is_stand_in(value) and callable(value)
-
-
-def _has_attribute(thing: Any, name: Any) -> bool:
-    if type(thing) is Unknown and thing.kind is None:
-        return RUN.guess()
-    thing = thing.decided() if type(thing) is Choice else thing
-    return hasattr(thing.__class__ if is_stand_in(thing) else thing, decided(name))
-
-
-def _changing(function: Callable[..., Any], thing: Any, name: Any, *value: Any) -> None:
-    if is_value_kind(type(thing)) and not operations.is_being_made(thing):
-        RUN.refuse("a change of a frozen object", "Make a changed copy with `dataclasses.replace`.")
-    function(operations.writable(thing), decided(name), *value)
-
-
-def _to_sequence(kind: type, values: Any = ()) -> Any:
-    if kind is list and (subset := undecided(values)) is not None and subset.kind is list:
-        return subset.converted(list)
-    if kind is list and type(values) is Unknown:
-        return Unknown(list)
-    return sequence(operations.spliced(values), kind)
-
-
-def _to_set(kind: type, values: Any = ()) -> Any:
-    if type(values) in (tuple, set, frozenset):
-        return kind(values)
-    if (subset := undecided(values)) is not None:
-        return subset.converted(kind)
-    return Unknown(set) if type(values) is Unknown else kind(RUN.models.to_set(values))
-
-
-def _to_dict(kind: Any, values: Any = (), /, **keywords: Any) -> Any:
-    if type(values) is Unknown:
-        return Unknown(kind)
-    if kind is dict and not keywords and (subset := undecided(values)) is not None:
-        return subset.converted(dict) if subset.kind is dict else subset.refuse()
-    values = real(values)
-    return kind(values if isinstance(values, Mapping) else RUN.models.to_dict(values), **keywords)
-
-
-def _default_dict(factory: Any = None, *values: Any, **keywords: Any) -> Any:
-    own = factory and partial(RUN.models.called, factory)
-    return defaultdict(own, _to_dict(dict, *values, **keywords))
-
-
-def _iterator(values: Any) -> Any:
-    values = as_generated(values)
-    return values if isinstance(values, Iterator) else RUN.models.generated(values)
-
-
-def _next(iterator: Any, *default: Any) -> Any:
-    iterator = as_generated(iterator)
-    if type(iterator) is Generated:
-        return RUN.models.next_of(iterator, *default)
-    if type(iterator) is itertools.count:
-        return any_integer()
-    if contents(iterator) is None:
-        require_restorable(iterator)
-    return next(iterator, *default)
-
-
-def _reversed(values: Any) -> Any:
-    values = real(values)
-    if type(values) is SymbolicList or not hasattr(type(values), "__reversed__"):
-        return RUN.models.backwards(values)
-    return RUN.models.called(values.__reversed__) if contents(values) else reversed(values)
-
-
-def _shallow_copy(value: Any) -> Any:
-    if is_stand_in(value):
-        return value.copy() if type(value) in (SymbolicList, SymbolicSubset) else value
-    found = contents(value)
-    if found is None or callable(value):
-        return value if is_constant(value) or callable(value) else Unknown().refuse()
-    if hasattr(type(value), "__copy__") and type(value) not in (deque, defaultdict):
-        return RUN.models.called(value.__copy__)
-    encodings.require_no_method(found.kind, encodings.COPY_METHODS)
-    if is_value_kind(found.kind):
-        return assembled(found.kind, found.keys, list(found.values))
-    result = blank(found.kind)
-    fill(result, *found)
-    return result
 
 
 # --- encodings -----------------------------------------------------------------------------------
@@ -342,21 +164,6 @@ def models() -> dict[Any, Callable[..., Any]]:
     """By each function or class of the library, its replacement."""
     own = RUN.models
     found: dict[Any, Callable[..., Any]] = {
-        len: _length,
-        int: _integer,
-        bool: bool,
-        float: lambda it=0: Unknown(float) if is_stand_in(it) else float(it),
-        divmod: lambda one, other: (one // other, one % other),
-        isinstance: _is_instance,
-        type: _type,
-        callable: _is_callable,
-        getattr: _get_attribute,
-        hasattr: _has_attribute,
-        vars: operations.attributes,
-        range: range_of,
-        iter: _iterator,
-        next: _next,
-        reversed: _reversed,
         str: texts.string,
         repr: texts.representation,
         format: lambda value, specification="": texts.formatted((value, "", specification)),
@@ -371,9 +178,7 @@ def models() -> dict[Any, Callable[..., Any]]:
         zip: own.zipped,
         map: own.mapped,
         filter: own.filtered,
-        defaultdict: _default_dict,
         Counter: lambda: Counter(),
-        copy.copy: _shallow_copy,
         copy.deepcopy: encodings.deep_copy,
         dataclasses.asdict: encodings.fields_as(dict),
         dataclasses.astuple: encodings.fields_as(tuple),
@@ -409,17 +214,9 @@ def models() -> dict[Any, Callable[..., Any]]:
         random.shuffle: own.shuffle,
         logging.LoggerAdapter: lambda logger, *_, **__: logger,
     }
-    changers = setattr, delattr, object.__setattr__, object.__delattr__
-    groups: list[tuple[Callable[..., Any], tuple[Any, ...]]] = [
-        (_to_sequence, (list, tuple, deque)),
-        (_to_set, (set, frozenset)),
-        (_to_dict, (dict, OrderedDict)),
-        (_changing, changers),
-        (_rounding, (round, math.floor, math.ceil, math.trunc)),
-        (on_known_values, (ord, chr, hex, bin, pow, bytes, datetime.timedelta)),
-    ]
-    found |= {each: partial(model, each) for model, functions in groups for each in functions}
-    return found | _alike()
+    pure = ord, chr, hex, bin, pow, bytes, datetime.timedelta
+    found |= {each: partial(on_known_values, each) for each in pure}
+    return found | built_in_models() | _alike()
 
 
 def _alike() -> dict[Any, Callable[..., Any]]:

@@ -12,11 +12,12 @@ from collections.abc import Iterator, MutableSequence
 from typing import Any
 
 from model_check.proof.interpreter.terms import ONE, ZERO, Sym, weighted_sum
+from model_check.proof.symbolic.arithmetic import greater, lesser
 from model_check.proof.symbolic.descriptions import Rows, with_terms
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.formulas import POSITION, at, within
 from model_check.proof.symbolic.heap import as_rows, element_of, items_of
-from model_check.proof.symbolic.scalars import greater, index_term, lesser, number
+from model_check.proof.symbolic.scalars import index_term, number
 from model_check.proof.symbolic.stand_ins import ORDERINGS, ListStore, StandIn, Unknown, define
 
 
@@ -282,4 +283,3 @@ define(
     lambda name: lambda self, other: self._compared(name, other),
 )
 MutableSequence.register(SymbolicList)  # so that the patterns of sequences match it
-LIST_KINDS = (list, tuple, deque)

@@ -32,7 +32,6 @@ from model_check.proof.symbolic.descriptions import (
     Reference,
     Rows,
     Subset,
-    are_same,
     as_one_of,
     concatenated,
     integer_of,
@@ -43,6 +42,7 @@ from model_check.proof.symbolic.descriptions import (
 )
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.formulas import POSITION
+from model_check.proof.symbolic.sameness import are_same
 
 
 @dataclass(frozen=True, slots=True)
@@ -103,8 +103,11 @@ def term_in(value: Description) -> Sym | None:
 
 def term_like(model: Description, value: Description) -> Sym:
     """The term of a value that is merged into ``model``, comparable with `term_in` of that."""
-    one_of = as_one_of(value)
-    term = integer_of(value) if isinstance(model, Integer) else one_of and one_of.code
+    if isinstance(model, Integer):
+        term = integer_of(value)
+    else:
+        one_of = as_one_of(value)
+        term = one_of.code if one_of else None
     assert term is not None
     return term
 

@@ -16,7 +16,7 @@ from collections.abc import Callable, Iterator
 from dataclasses import replace
 from functools import cached_property
 from itertools import permutations
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, NoReturn
 
 from model_check.proof.interpreter.binders import substitute
 from model_check.proof.interpreter.terms import (
@@ -76,7 +76,7 @@ def run_loop(iteration: Callable[[Sym], Any], count: Sym | None = None) -> Any:
     return _refuse_loop()
 
 
-def _refuse_loop() -> Any:
+def _refuse_loop() -> NoReturn:
     RUN.refuse(
         "a loop of unknown length whose effect the proof cannot summarise",
         "Such a loop may search, count, append to lists and pop from them. Write other changes of "
@@ -115,17 +115,20 @@ class _Phase:
 
     def summary(self) -> tuple[list[Outcome], Sym]:
         """The ways in which the phase ends, and its number of regular iterations."""
+        outcomes = self._stable_iterations()
+        regular = {id(outcome) for outcome, _ in self._regular}
+        endings = self._snapshot.merged(each for each in outcomes if id(each) not in regular)
+        return self._completed(endings), self._k if regular else ZERO
+
+    def _stable_iterations(self) -> list[Outcome]:
+        """The paths of an iteration, once the head fits those of them that are regular."""
         for _ in range(_MOST_GUESSES):
             outcomes = self._iterations()
             going = [each for each in outcomes if each.value == _GOES_ON and not each.error]
             self._regular = self._head.regular(going)
             if self._head.is_stable:
-                break
-        else:
-            _refuse_loop()
-        regular = {id(outcome) for outcome, _ in self._regular}
-        endings = self._snapshot.merged(each for each in outcomes if id(each) not in regular)
-        return self._completed(endings), self._k if regular else ZERO
+                return outcomes
+        return _refuse_loop()
 
     def _iterations(self) -> list[Outcome]:
         """The paths of the iteration that begins at the head."""
@@ -150,7 +153,7 @@ class _Phase:
         return Replacer({self._k.data: lambda *_: count})
 
     def _completed(self, endings: list[Outcome]) -> list[Outcome]:
-        """The endings, and that of a loop that has no iteration left, with all that has led there."""
+        """The endings, and that of a loop that has no iteration left, with all that led there."""
         facts = [self._k >= 0, *self._head.facts(), *self._history()]
         contents = {}
         for address, own in self._head.variables.items():

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import sys
 from collections import Counter, OrderedDict, UserDict, defaultdict, deque
-from collections.abc import Hashable, Sequence
+from collections.abc import Callable, Hashable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 from enum import Enum
@@ -23,12 +23,13 @@ from types import (
     MethodType,
     SimpleNamespace,
 )
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, TypeVar
 
 from model_check.proof.symbolic.descriptions import Rows
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.stand_ins import ListStore, Store
 
+_T = TypeVar("_T")
 _DICTS = (dict, defaultdict, Counter, OrderedDict)
 _BUILT_IN_BASES = frozenset({object, tuple, SimpleNamespace, UserDict, *_DICTS})
 _BASE_MODULES = ("abc", "typing", "collections.abc", "contextlib")
@@ -59,7 +60,12 @@ class Closure:
     """Its globals."""
 
 
-@cache
+def once_per_class(function: Callable[[Any], _T]) -> Callable[[Any], _T]:
+    """`functools.cache`, with a type that takes classes, which mypy does not find hashable."""
+    return cache(function)
+
+
+@once_per_class
 def is_transparent(kind: type) -> bool:
     """Whether all state of a class's instances is in their attributes and items, and all its own
     methods are rewritten."""
@@ -75,7 +81,7 @@ def _is_plain_base(kind: type) -> bool:
     return is_known and "__del__" not in vars(kind)
 
 
-@cache
+@once_per_class
 def is_value_kind(kind: Any) -> bool:
     """Whether the objects of a kind are value objects."""
     if not isinstance(kind, type):
@@ -86,7 +92,7 @@ def is_value_kind(kind: Any) -> bool:
     return bool(options and options.frozen and options.eq)
 
 
-@cache
+@once_per_class
 def _slots(kind: type) -> dict[str, MemberDescriptorType]:
     bases = [base for base in reversed(kind.__mro__) if base is not SimpleNamespace]
     members = (each for base in bases for each in vars(base).items())
@@ -149,7 +155,7 @@ def _of_built_in_method(method: Any) -> Contents | None:
     return Contents(BuiltinMethodType, (method.__name__,), (method.__self__,)) if is_bound else None
 
 
-_CALLABLES: dict[type, Any] = {
+_CALLABLES: dict[type, Callable[[Any], Contents | None]] = {
     CellType: _of_cell,
     FunctionType: _of_function,
     BuiltinMethodType: _of_built_in_method,

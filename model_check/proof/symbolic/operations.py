@@ -13,7 +13,6 @@ from functools import cache
 from typing import Any
 
 from model_check.proof.interpreter.terms import disjunction
-from model_check.proof.symbolic.descriptions import are_comparable, are_same
 from model_check.proof.symbolic.encodings import Encoded
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.heap import copy_described, is_constant
@@ -25,6 +24,7 @@ from model_check.proof.symbolic.iteration import (
 )
 from model_check.proof.symbolic.lists import SymbolicList
 from model_check.proof.symbolic.objects import contents, is_transparent, is_value_kind
+from model_check.proof.symbolic.sameness import may_be_same
 from model_check.proof.symbolic.scalars import Choice, Number, decided
 from model_check.proof.symbolic.stand_ins import CONTAINERS, StandIn, Unknown, may_raise
 from model_check.proof.symbolic.subsets import SymbolicSubset, real, undecided
@@ -79,7 +79,7 @@ def _may_be_one(first: Any, second: Any) -> bool:
     if found is None or callable(first) or not (is_frozen or is_value_kind(found.kind)):
         return False
     one, other = copy_described(first), copy_described(second)
-    return (not are_comparable(one, other) or RUN.decide(are_same(one, other))) and RUN.guess()
+    return RUN.decide(may_be_same(one, other)) and RUN.guess()
 
 
 def attribute(thing: Any, name: str) -> Any:
@@ -119,9 +119,9 @@ def is_in(value: Any, container: Any) -> bool:
     if kind in (str, bytes) and is_stand_in(value):
         return RUN.guess()
     is_hashed = not is_stand_in(container) and isinstance(container, Set | Mapping)
-    if (kind is tuple or is_hashed) and type(value) in (Choice, Number):
-        if all(map(is_constant, container)):
-            return _is_among_constants(value, container)
+    may_be_among = (kind is tuple or is_hashed) and type(value) in (Choice, Number)
+    if may_be_among and all(map(is_constant, container)):
+        return _is_among_constants(value, container)
     if is_hashed and not is_known_key(value) and kind in (*CONTAINERS, frozenset):
         return key_among(container, value) is not MISSING
     if not hasattr(kind, "__contains__"):
@@ -175,6 +175,7 @@ def in_place(name: str, target: Any, value: Any) -> Any:
     if not is_stand_in(target) and isinstance(target, (*CONTAINERS, bytearray)):
         RUN.require_writable(target)
         value = real(value)
+        require_restorable(value)
         if type(value) is Unknown:
             value.refuse()
         if name == "iadd" and isinstance(target, list | deque) and type(value) is SymbolicList:

@@ -2,23 +2,18 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import Any
 
 from model_check.proof.interpreter.terms import maximum, minimum
+from model_check.proof.symbolic.arithmetic import greater, lesser
 from model_check.proof.symbolic.descriptions import ATOMS
 from model_check.proof.symbolic.encodings import convert_text
 from model_check.proof.symbolic.execution import RUN, Abandoned, ArbitraryError, Interruption
 from model_check.proof.symbolic.iteration import Generated, SymbolicRange
 from model_check.proof.symbolic.lists import SymbolicList
 from model_check.proof.symbolic.operations import is_stand_in
-from model_check.proof.symbolic.scalars import (
-    Number,
-    any_integer,
-    greater,
-    index_term,
-    lesser,
-    number,
-)
+from model_check.proof.symbolic.scalars import Number, any_integer, index_term, number
 from model_check.proof.symbolic.stand_ins import Store
 from model_check.proof.symbolic.subsets import undecided
 
@@ -75,7 +70,7 @@ def sorted_subset(values: object) -> Any:
     return None if subset is None else subset.converted(list, is_sorted=True)
 
 
-def in_order(elements: SymbolicList, keys: SymbolicList | None, *, reverse: bool) -> SymbolicList:
+def in_order(elements: Iterable[Any], keys: Iterable[Any] | None, *, reverse: bool) -> SymbolicList:
     """The elements in the order of their keys. Integers without keys take no further path."""
     values = list(elements)
     if keys is not None or not are_integers(*values):

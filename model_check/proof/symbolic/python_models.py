@@ -73,7 +73,7 @@ def to_dict(pairs: Iterable[Any]) -> Any:
     """`dict` of pairs."""
     result = {}
     for key, value in pairs:
-        result[key] = value
+        result[key] = value  # noqa: PERF403 - a comprehension calls this function
     return result
 
 
@@ -105,7 +105,7 @@ def count_in(values: Iterable[Any], wanted: Any) -> Any:
 
 def any_of(values: Iterable[Any]) -> bool:
     """`any`."""
-    for value in values:
+    for value in values:  # noqa: SIM110 - `any` calls this function
         if value:
             return True
     return False

@@ -24,6 +24,7 @@ from model_check.proof.symbolic.expressions import (
     hook,
     hook_value,
     is_on,
+    lambda_of,
     load,
     mapped,
     store,
@@ -180,25 +181,22 @@ class _FunctionRewriter:
             rewrite: Callable[..., list[ast.stmt]]
             rewrite = getattr(self, f"_{type(statement).__name__.lower()}", self._simple)
             new = [*self._preamble(statement), *rewrite(statement, replace(context, later=later))]
-            result += [ast.copy_location(each, statement) for each in new]
-            # Python places a call at the last line of its statement, but a refusal means the first.
-            for each in new if isinstance(statement, ast.For | ast.While | ast.ClassDef) else ():
-                each.end_lineno, each.end_col_offset = each.lineno, each.col_offset
+            result += [_located(each, statement) for each in new]
         return result
 
     def _preamble(self, statement: ast.stmt) -> list[ast.stmt]:
         """Note the line, and check the outer variables that the statement itself assigns."""
         if isinstance(statement, ast.Expr) and isinstance(statement.value, ast.Constant):
             return []
-        calls = [hook("at", ast.Constant((self._doubler.file, statement.lineno)))]
+        place: Any = self._doubler.file, statement.lineno
+        calls = [hook("at", ast.Constant(place))]
         if self._globals or self._nonlocals:
             parts = [it for it in ast.iter_child_nodes(statement) if not isinstance(it, ast.stmt)]
             names = assigned(parts) | {getattr(statement, "name", "")}
             if names & self._globals:
                 calls.append(hook("writable", ast.Call(hook_value("module_names"), [], [])))
-            for name in sorted(names & self._nonlocals):
-                reader = ast.Lambda(ast.arguments([], [], None, [], [], None, []), load(name))
-                calls.append(hook("change_variable", reader))
+            readers = [lambda_of([], load(name)) for name in sorted(names & self._nonlocals)]
+            calls += [hook("change_variable", each) for each in readers]
         return [ast.Expr(each) for each in calls]
 
     # --- one method for each kind of statement, by its name ---------------------------------------
@@ -383,6 +381,15 @@ def _can_emit(node: _Function) -> bool:
         and not any(isinstance(each, ast.Return) and each.value for each in nodes)
         and not any("contextmanager" in ast.unparse(each) for each in node.decorator_list)
     )
+
+
+def _located(new: ast.stmt, source: ast.stmt) -> ast.stmt:
+    """A new statement, at the lines of the one that it replaces."""
+    ast.copy_location(new, source)
+    # Python places a call at the last line of its statement, but a refusal means the first.
+    if isinstance(source, ast.For | ast.While | ast.ClassDef):
+        new.end_lineno, new.end_col_offset = new.lineno, new.col_offset
+    return new
 
 
 def _returning(value: ast.expr, context: _Context) -> ast.stmt:

@@ -19,16 +19,14 @@ from model_check.proof.interpreter.terms import (
     Sym,
     conjunction,
     disjunction,
-    ite,
-    linear,
     term_of,
 )
+from model_check.proof.symbolic.arithmetic import greater, note_threshold, with_constant
 from model_check.proof.symbolic.descriptions import (
     Constant,
     Integer,
     OneOf,
     code_of,
-    coded,
     is_option,
     kind_of,
 )
@@ -44,7 +42,6 @@ from model_check.proof.symbolic.stand_ins import (
 
 MOST_VALUES = 12
 """An integer that Python needs as a real one gets a path for each value, if it has so few."""
-LEAST_THRESHOLD = 4
 
 
 def number(term: Sym) -> Any:
@@ -52,7 +49,7 @@ def number(term: Sym) -> Any:
     return term.data if term.op == "number" else Number(term)
 
 
-def term_from(value: object) -> Sym | None:
+def term_from(value: Any) -> Sym | None:
     """The term of an integer or a truth value, real or not; None for any other value."""
     if type(value) is Number:
         return value.term
@@ -61,17 +58,17 @@ def term_from(value: object) -> Sym | None:
         if own.may_be_text or not all(isinstance(it.value, int) for _, it in own.options):
             return None
         return own.mapped(lambda option: term_of(int(option.value)), ZERO)
-    return term_of(int.__index__(value) + 0) if issubclass(type(value), int) else None  # type: ignore[arg-type]
+    return term_of(int.__index__(value) + 0) if issubclass(type(value), int) else None
 
 
-def index_term(value: object) -> Sym:
+def index_term(value: Any) -> Sym:
     """The term of a value that is used as an index.
 
     Raises:
         TypeError: if it is no integer.
     """
     term = term_from(value)
-    return term_of(operator.index(value)) if term is None else term  # type: ignore[arg-type]
+    return term_of(operator.index(value)) if term is None else term
 
 
 def any_integer(low: object = None, high: object = None) -> Any:
@@ -85,34 +82,6 @@ def any_integer(low: object = None, high: object = None) -> Any:
     RUN.assume(TRUE if least_term is None else least_term <= term)
     RUN.assume(TRUE if most_term is None else term <= most_term)
     return Number(term)
-
-
-def note_threshold(difference: Sym) -> None:
-    """Remember a constant that the code compares unknowns with, as a hint for a real run."""
-    constant = linear(difference)[0]
-    if abs(constant) >= LEAST_THRESHOLD and difference.op != "number":
-        _note(abs(constant), difference)
-
-
-def _note(value: int, term: Sym) -> None:
-    if (value, term) not in RUN.thresholds and (place := RUN.place()):
-        RUN.thresholds[value, term] = place
-
-
-def lesser(one: Sym, other: Sym) -> Sym:
-    """The lesser of two terms; without a case distinction, if the path settles which it is."""
-    note_threshold(one - other)
-    if RUN.is_certain(one <= other):
-        return one
-    return other if RUN.is_certain(other <= one) else ite(one <= other, one, other)
-
-
-def greater(one: Sym, other: Sym) -> Sym:
-    """The greater of two terms; see `lesser`."""
-    note_threshold(one - other)
-    if RUN.is_certain(other <= one):
-        return one
-    return other if RUN.is_certain(one <= other) else ite(other <= one, one, other)
 
 
 class Number(StandIn):
@@ -189,26 +158,6 @@ class Number(StandIn):
         return getattr(Unknown(int), name)
 
 
-def _bits(mask: int) -> int | None:
-    """The modulus that a mask such as 0xFF stands for."""
-    return mask + 1 if mask >= 0 and not mask & (mask + 1) else None
-
-
-def _with_constant(name: str, term: Sym, constant: int) -> Sym | None:
-    """The term of ``term OPERATOR constant``, if that is linear."""
-    if name in ("lshift", "rshift") and constant >= 0:
-        name, constant = ("mul" if name == "lshift" else "floordiv"), 1 << constant
-    elif name == "and" and (modulus := _bits(constant)):
-        name, constant = "mod", modulus
-    if name == "mul":
-        return term * constant
-    if name not in ("floordiv", "mod") or constant <= 0:
-        return None
-    if constant >= LEAST_THRESHOLD:
-        _note(constant, term)
-    return term // constant if name == "floordiv" else term - (term // constant) * constant
-
-
 def _computed(name: str, left: Any, right: Any) -> Any:
     """The result of an arithmetic operator, one of whose operands is a `Number`."""
     one, other = term_from(left), term_from(right)
@@ -217,7 +166,7 @@ def _computed(name: str, left: Any, right: Any) -> Any:
             return number(one + other if name == "add" else one - other)
         if name in ("mul", "and") and one.op == "number":
             one, other = other, one
-        term = _with_constant(name, one, other.data) if other.op == "number" else None
+        term = with_constant(name, one, other.data) if other.op == "number" else None
         if term is not None:
             return number(term)
     elif not all(isinstance(each, numbers.Number | str) for each in (left, right)):
@@ -237,6 +186,8 @@ def _computed_by_cases(name: str, left: Any, right: Any) -> Any:
         raise ZeroDivisionError("division by zero")
     if name in ("lshift", "rshift") and right < 0:
         raise ValueError("negative shift count")
+    if name == "pow" and left == 0 and right < 0:
+        raise ZeroDivisionError("0 cannot be raised to a negative power")
     kinds = {left.__class__, right.__class__}
     if name in ("truediv", "pow") or kinds - {int, bool}:
         return Unknown(str if str in kinds else float if name != "pow" else None)
@@ -404,13 +355,6 @@ define(Choice, ("neg", "pos", "invert", "abs", "index"), _forwarded)
 define(Choice, _REFLECTED, _reflected)
 
 
-def any_text() -> Choice:
-    """A string of any content, which can be compared with others exactly."""
-    code = RUN.fresh()
-    RUN.assume(code >= 0)
-    return Choice(OneOf(code, (), may_be_text=True))
-
-
 def decided(value: Any) -> Any:
     """A value that Python needs as a real one, such as a key, with a path for each possibility."""
     if type(value) is Number:
@@ -421,11 +365,3 @@ def decided(value: Any) -> Any:
     if type(value) is tuple:
         return tuple(map(decided, value))
     return value.refuse() if isinstance(value, StandIn) else value
-
-
-def code_from(value: object) -> Sym | None:
-    """The term that `code_of` gives a constant or a `Choice`; None for any other value."""
-    if type(value) is Choice:
-        return coded(value.one_of).code
-    is_constant = not isinstance(value, StandIn) and is_option(value)
-    return term_of(code_of(Constant(value))) if is_constant else None

@@ -7,7 +7,7 @@ path. For any other operation, its keys are decided, and a real container takes 
 from __future__ import annotations
 
 import operator
-from collections.abc import Callable, Iterator, Set
+from collections.abc import Callable, Iterable, Iterator, Set
 from itertools import permutations
 from typing import Any
 
@@ -95,7 +95,8 @@ class SymbolicSubset(SubsetStore, made_as="subset"):
         return value in self.decided() if key is None else RUN.decide(self.has[key])
 
     def __iter__(self) -> Iterator[Any]:
-        return iter(self.decided())
+        elements: Iterable[Any] = self.decided()
+        return iter(elements)
 
     def __len__(self) -> int:
         return len(self.decided())

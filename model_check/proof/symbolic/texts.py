@@ -32,6 +32,11 @@ def _own_method(value: object, names: tuple[str, ...] = _SHOWING) -> str | None:
     return None
 
 
+def _is_of_object(value: object, name: str) -> bool:
+    """Whether a value inherits a method from `object`."""
+    return getattr(type(value), name) is getattr(object, name)
+
+
 def _shown_within(value: Any, seen: dict[int, object]) -> Iterator[Any]:
     """A value, and all that its `repr` shows. An object that is met again is given as `Unknown`."""
     if type(value) in ATOMS or type(value) is Rows:
@@ -41,7 +46,7 @@ def _shown_within(value: Any, seen: dict[int, object]) -> Iterator[Any]:
         return
     yield value
     is_leaf = issubclass(type(value), StandIn) and not issubclass(type(value), Store)
-    is_shown = not is_leaf and type(value).__repr__ is not object.__repr__ and not callable(value)
+    is_shown = not is_leaf and not _is_of_object(value, "__repr__") and not callable(value)
     found = contents(value) if is_shown and not _own_method(value) else None
     for part in found.values if found else ():
         yield from _shown_within(part, seen | {id(value): value})
@@ -145,7 +150,7 @@ def representation(value: Any) -> Any:
 
 
 def _is_shown_by_parts(value: object) -> bool:
-    return type(value).__repr__ is not object.__repr__ and not _own_method(value)
+    return not _is_of_object(value, "__repr__") and not _own_method(value)
 
 
 def string(value: Any = "", *codec: object, **options: object) -> Any:
@@ -156,9 +161,9 @@ def string(value: Any = "", *codec: object, **options: object) -> Any:
         return value
     if type(value) is Choice and value.one_of.may_be_text:
         return string(value.decided())
-    if name := _own_method(value, ("__str__", "__repr__")):
-        if name == "__str__" or type(value).__str__ is object.__str__:
-            return _call_own(value, name)
+    name = _own_method(value, ("__str__", "__repr__"))
+    if name and (name == "__str__" or _is_of_object(value, "__str__")):
+        return _call_own(value, name)
     is_container = contents(value) is not None and not callable(value)
     return representation(value) if is_container or type(value) is Number else text_from(str, value)
 

@@ -10,8 +10,7 @@ import ast
 from collections.abc import Iterable, Iterator
 
 _COMPREHENSIONS = (ast.ListComp, ast.SetComp, ast.DictComp, ast.GeneratorExp)
-FUNCTIONS = (ast.FunctionDef, ast.AsyncFunctionDef, ast.Lambda)
-_SCOPES = (*FUNCTIONS, ast.ClassDef)
+_SCOPES = (ast.FunctionDef, ast.AsyncFunctionDef, ast.Lambda, ast.ClassDef)
 _JUMPS = (ast.Return, ast.Raise, ast.Break, ast.Continue)
 
 
@@ -44,6 +43,8 @@ def assigned(nodes: Iterable[ast.AST]) -> set[str]:
                 names.add(name)
             case ast.MatchStar(name=str(name)):
                 names.add(name)
+            case _:
+                pass
     return names
 
 
@@ -68,9 +69,13 @@ def read(node: ast.AST) -> set[str]:
 
 
 def captured(block: list[ast.stmt]) -> set[str]:
-    """The variables that the functions within a block may read, at any time."""
-    inner = (node for node in in_scope(block) if isinstance(node, _SCOPES))
-    return set().union(*map(read, inner))
+    """The variables that the functions within a block, and the generators that it stores, may read
+    at any time."""
+    nodes = list(in_scope(block))
+    functions = [each for each in nodes if isinstance(each, _SCOPES)]
+    stored = [each.value for each in nodes if isinstance(each, ast.Assign | ast.AnnAssign)]
+    generators = [each for each in stored if isinstance(each, ast.GeneratorExp)]
+    return set().union(*map(read, functions), *map(read, generators))
 
 
 def read_first(block: list[ast.stmt], known: set[str]) -> set[str]:

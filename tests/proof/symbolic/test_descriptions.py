@@ -15,13 +15,13 @@ from model_check.proof.symbolic.descriptions import (
     Integer,
     OneOf,
     Rows,
-    are_same,
     code_of,
     concatenated,
     merged,
     with_codes,
 )
 from model_check.proof.symbolic.formulas import POSITION, unknown
+from model_check.proof.symbolic.sameness import are_same, may_be_same
 from model_check.proof.symbolic.solver import Example
 
 pytestmark = pytest.mark.expensive
@@ -95,8 +95,12 @@ def test_concatenation_is_that_of_lists(first, second, third, example):
     assert shown(as_list(from_right), example) == expected
 
 
-@given(rows, rows, examples())
-def test_lists_that_are_the_same_have_equal_values(first, second, example):
+lists = st.lists(rows | elements(*NUMBERS), max_size=2).map(lambda own: Compound(list, (), (*own,)))
+
+
+@given(lists, lists, examples())
+def test_lists_are_the_same_exactly_if_their_values_are(first, second, example):
     assert example.value(are_same(first, first))
-    if example.value(are_same(first, second)):
-        assert shown(as_list(first), example) == shown(as_list(second), example)
+    assert are_same(first, second) is may_be_same(first, second)
+    is_same = shown(first, example) == shown(second, example)
+    assert example.value(are_same(first, second)) == is_same

@@ -9,13 +9,16 @@ from __future__ import annotations
 import importlib
 
 from model_check.proof.symbolic.descriptions import with_terms
-from model_check.proof.symbolic.execution import Place
-from tests.proof.symbolic import programs
-from tests.proof.symbolic.differential import Comparison
+from model_check.proof.symbolic.execution import RUN, Place
+from tests.proof.symbolic import differential, programs
+
+# These files are rewritten too, but a refusal must name a line of the function.
+RUN.own_files.update({__file__, differential.__file__})
 
 
-def _comparison(module: str, name: str) -> Comparison:
-    return Comparison(getattr(importlib.import_module(f"{programs.__name__}.{module}"), name))
+def _comparison(module: str, name: str) -> differential.Comparison:
+    functions = importlib.import_module(f"{programs.__name__}.{module}")
+    return differential.Comparison(getattr(functions, name))
 
 
 def compared(module: str, name: str) -> tuple[list[str], list[str]]:

@@ -266,3 +266,11 @@ def deque_changed_in_a_loop(a: int) -> None:
     waiting = deque([a, a])
     for _ in waiting:
         waiting.pop()
+
+
+def generator_sees_the_variable_of_a_later_loop(a: int) -> object:
+    offset = 0
+    terms = (term + offset for term in (1, 2))
+    for offset in (a,):  # noqa: B007
+        pass
+    return list(terms)

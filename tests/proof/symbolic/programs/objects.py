@@ -6,6 +6,7 @@ import contextlib
 import copy
 import dataclasses
 import functools
+import operator
 import threading
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
@@ -245,3 +246,12 @@ def object_within_a_key_or_an_exception(log: Log) -> object:
         for draft in (*members, *error.args):
             draft.term += 1
     return [draft.term for draft in (*members, *error.args)]
+
+
+def getters(a: int, log: Log) -> object:
+    return operator.itemgetter(a, 0)(log), operator.attrgetter("term")(log[0])
+
+
+def lambdas_in_a_comprehension(a: int) -> object:
+    readers = [lambda term=term: term for term in (a, a + 1)]
+    return [max((1, 2), key=lambda it: it * sign) for sign in (1, -1)], readers[0]()

@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+import contextlib
 import ctypes
 import functools
 import heapq
 import itertools
+import logging
+import operator
 import os
 import pickle
-from collections import UserDict, deque
+from collections import UserDict, defaultdict, deque
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any, ClassVar
@@ -278,3 +281,31 @@ def cache_of_a_frozen_object(a: int) -> None:
 
 def cache_of_a_global(a: int) -> None:
     CACHE.terms.append(a)  # refused
+
+
+def lambdas_that_share_a_variable(a: int) -> object:
+    return [lambda: term for term in (a, a + 1)]  # noqa: B023  # refused
+
+
+def exception_that_is_kept(a: int) -> object:
+    return ValueError([a])  # refused
+
+
+DEFAULTS: defaultdict[int, int] = defaultdict(int)
+
+
+def global_by_a_getter() -> object:
+    return operator.itemgetter(1)(DEFAULTS)  # refused
+
+
+def global_iterator_in_a_method() -> object:
+    return {0}.isdisjoint(NUMBERS)  # refused
+
+
+def global_in_a_callback_on_exit() -> None:
+    with contextlib.ExitStack() as stack:  # refused
+        stack.callback(SEEN.append, 1)
+
+
+def state_in_a_logger() -> None:
+    logging.getLogger(__name__).setLevel(1)  # refused

@@ -133,3 +133,7 @@ def rounding(a: int, flag: bool) -> object:
 
 def stand_ins_hide_their_attributes(a: int, role: Role) -> object:
     return getattr(a, "term", 0), role.description, hasattr(role, "_value_"), callable(role)
+
+
+def power_of_zero(a: int) -> object:
+    return 0**a

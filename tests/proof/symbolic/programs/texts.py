@@ -125,3 +125,8 @@ def equal_texts_of_unfollowed_data(a: int, log: Log) -> object:
 
 def json_lacks_tuples_as_keys(a: int) -> object:
     return json.dumps({(1, 2): a})
+
+
+def equal_texts_after_a_change(a: int, log: Log, vote: int | None) -> object:
+    terms = [each.term for each in log]
+    return json.dumps([vote, terms]) == json.dumps([a, [*terms[:-1], a]])

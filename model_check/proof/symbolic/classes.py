@@ -1,0 +1,99 @@
+"""Prepares the user's classes for the symbolic run.
+
+Python calls some methods without any rewritten code in between, such as ``__len__`` for a truth
+value, or a dataclass's ``default_factory``. `prepare_class` redirects those calls. In plain Python,
+a prepared class behaves as before.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import re
+import sys
+from functools import cached_property, partial
+from types import FunctionType
+from typing import Any
+
+from model_check.proof.symbolic.branches import Snapshot
+from model_check.proof.symbolic.execution import RUN
+from model_check.proof.symbolic.heap import is_constant
+from model_check.proof.symbolic.objects import is_value_kind, once_per_class
+from model_check.proof.symbolic.operations import identical
+
+_GENERATED = re.compile(r"<string>|<attrs generated")
+
+
+def is_rewritten(function: Any) -> bool:
+    """Whether a value is a function with a second body."""
+    return type(function) is FunctionType and function.__code__.co_filename in RUN.files
+
+
+def is_generated(function: Any) -> bool:
+    """Whether `dataclasses` has written a function."""
+    code = getattr(function, "__code__", None)
+    if code is None or not code.co_qualname.startswith("__create_fn__."):
+        return False
+    return _GENERATED.match(code.co_filename) is not None
+
+
+@once_per_class
+def prepare_class(kind: Any) -> None:
+    """Redirect the calls that Python makes for a class and its bases."""
+    if kind.__eq__ is object.__eq__ and _is_users(kind):
+        _compare_by_identity(kind)
+    for base in kind.__mro__:
+        own = vars(base)
+        if is_rewritten(own.get("__len__")) and not hasattr(base, "__bool__"):
+            base.__bool__ = _is_filled
+        for member in own.values():
+            if type(member) is cached_property and is_rewritten(member.func):
+                member.func = partial(_cached_value, member.func)
+        if dataclasses.is_dataclass(base) and is_generated(own.get("__init__")):
+            _redirect_factories(base)
+
+
+def _redirect_factories(kind: Any) -> None:
+    """Let a dataclass's constructor call each ``default_factory`` as rewritten code would."""
+    factories = [each.default_factory for each in dataclasses.fields(kind)]
+    given = {id(each) for each in factories if each is not dataclasses.MISSING}
+    for cell in vars(kind)["__init__"].__closure__ or ():
+        if id(cell.cell_contents) in given:
+            cell.cell_contents = partial(RUN.models.called, cell.cell_contents)
+
+
+def _cached_value(function: Any, thing: object) -> Any:
+    """Compute a `cached_property`, which Python stores even in an object that must not change."""
+    value = function(thing)
+    if RUN.is_on and not is_constant(value):
+        if id(thing) in RUN.shared:
+            RUN.require_writable(thing)
+        elif (id(thing) in RUN.frozen or is_value_kind(type(thing))) and Snapshot(value).objects:
+            RUN.refuse("a mutable object in the cache of a frozen one", "Use `property`.")
+    return value
+
+
+def _is_users(kind: type) -> bool:
+    return getattr(sys.modules.get(kind.__module__), "__file__", None) in RUN.files
+
+
+def _compare_by_identity(kind: Any) -> None:
+    """Make ``==`` follow ``is``, since each read of an entry builds a new object."""
+
+    def equals(own: object, other: object) -> Any:
+        is_equal = super(kind, own).__eq__(other)
+        is_open = is_equal is NotImplemented and RUN.is_on and type(other) is type(own)
+        return identical(own, other) if is_open else is_equal
+
+    def hashed(own: object) -> int:
+        if RUN.is_on and id(own) in RUN.frozen:
+            RUN.refuse("an entry as a key of a dict or a member of a set", "Use its index.")
+        return int(super(kind, own).__hash__())
+
+    kind.__eq__ = equals
+    if kind.__hash__ is object.__hash__:
+        kind.__hash__ = hashed
+
+
+def _is_filled(thing: Any) -> bool:
+    """The truth of an object that has only ``__len__``, whose result Python wants as an integer."""
+    return bool(type(thing).__len__(thing) != 0)
