@@ -15,6 +15,6 @@ without being followed is refused.
   length.
 - `calls` decides what a call runs. `classes` redirects the calls that Python makes itself.
 - `library` lists the models of Python's library. They are in `built_ins`, `operations`, `texts`,
-  and the `python_models` with their `primitives`.
+  and the `python_models` and `python_objects` with their `primitives`.
 - `concrete` makes plain values from a solver's example, and compares them with a description.
 """

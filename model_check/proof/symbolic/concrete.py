@@ -142,7 +142,7 @@ class ConcreteValues:
         kind = value.kind
         if isinstance(kind, Encoding):
             return type(real) is kind.kind and self._matches_encoded(value, real)
-        is_model = getattr(kind, "__module__", None) == RUN.models.__name__
+        is_model = getattr(kind, "__module__", None) == RUN.models.Count.__module__
         if is_model or callable(real):  # the plain run has its own counterparts of these
             return True
         self._objects[address] = real

@@ -66,9 +66,9 @@ class OneOf:
     def mapped(self, term: Callable[[Constant], Sym], of_text: Sym) -> Sym:
         """A term that depends on the value; ``of_text`` for a string that is none of `options`."""
         cases = [(code, term(option)) for code, option in self.options]
-        if all(it is term_of(code) for code, it in cases) and (
-            of_text is self.code or not self.may_be_text
-        ):
+        keeps_options = all(it is term_of(code) for code, it in cases)
+        keeps_texts = of_text is self.code or not self.may_be_text
+        if keeps_options and keeps_texts:
             return self.code
         result = of_text if self.may_be_text else cases.pop()[1]
         for code, value in reversed(cases):

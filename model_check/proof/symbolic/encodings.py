@@ -125,9 +125,9 @@ def decoded(value: object, *encodings: Encoding) -> Any:
 
 def convert_text(value: Any, name: str, *arguments: object, **keywords: object) -> Any:
     """Call a method of a string, or of bytes, that is a stand-in."""
-    if name in ("encode", "decode") and (
-        inner := decoded(value, TEXT if name == "encode" else BYTES)
-    ):
+    undone = {"encode": TEXT, "decode": BYTES}.get(name)
+    inner = decoded(value, undone) if undone else None
+    if inner:
         return inner[0]
     encoding = {"encode": BYTES, "decode": TEXT, "hex": HEX}.get(name)
     if encoding:

@@ -24,7 +24,6 @@ _NEVER_IN_A_STEP = ("model_check", "spec", "pytest", "_pytest", "pluggy", "hypot
 """Large packages that a file with an adapter may import, such as a file of tests."""
 _STANDARD_LIBRARY = sysconfig.get_path("stdlib")
 """Found here, since that call may import, which must not happen inside an import."""
-_MODELS = os.path.join(os.path.dirname(__file__), "python_models.py")
 
 
 def rewritten_code(file: str) -> CodeType:
@@ -40,18 +39,25 @@ def _is_rewritten(name: str, file: str) -> bool:
     return not is_standard and name.partition(".")[0] not in _NEVER_IN_A_STEP
 
 
+def _own_module(name: str) -> ModuleType:
+    """Import a module of this package, rewritten."""
+    module = ModuleType(f"{__package__}.{name}")
+    file = module.__file__ = os.path.join(os.path.dirname(__file__), f"{name}.py")
+    vars(module)["__builtins__"] = builtins  # beside a user's `spec`, this module has a copy
+    sys.modules[module.__name__] = module
+    RUN.own_files.add(file)
+    exec(rewritten_code(file), vars(module))  # noqa: S102 - a file of this package
+    return module
+
+
 @cache
 def rewrite_imports() -> None:
     """Begin to rewrite. A later call does nothing."""
     setattr(builtins, hooks.NAME, hooks)
     sys.dont_write_bytecode = True
-    models = ModuleType(f"{__package__}.python_models")
-    models.__file__ = _MODELS
-    vars(models)["__builtins__"] = builtins  # beside a user's `spec`, this module has a copy
-    sys.modules[models.__name__] = models
-    RUN.own_files.add(_MODELS)
-    exec(rewritten_code(_MODELS), vars(models))  # noqa: S102 - a file of this package
-    RUN.models = models
+    _own_module("python_objects")
+    RUN.models = _own_module("python_models")
+
     for name in [each for each in sys.modules if each.partition(".")[0] == "raft_ref"]:
         del sys.modules[name]
     plain_code = SourceFileLoader.get_code

@@ -116,9 +116,9 @@ class SymbolicList(ListStore, made_as="list"):
         if key.step is not None and key.step != 1:
             self.refuse()
         start = self._bound(key.start, ZERO)
-        return start, self.length if key.stop is None else greater(
-            self._bound(key.stop, ZERO), start
-        )
+        if key.stop is None:
+            return start, self.length
+        return start, greater(self._bound(key.stop, ZERO), start)
 
     def _sliced(self, key: slice) -> list[Any]:
         if self.is_known and not _has_unknown(key):
@@ -140,9 +140,8 @@ class SymbolicList(ListStore, made_as="list"):
 
     def _other(self, other: object) -> list[Any] | None:
         """The items of an operand, if it is of the same kind."""
-        return (
-            items_of(other) if isinstance(other, self.kind) and type(other) is not Unknown else None
-        )
+        is_alike = isinstance(other, self.kind) and type(other) is not Unknown
+        return items_of(other) if is_alike else None
 
     def __add__(self, other: object) -> Any:
         items = self._other(other)

@@ -46,13 +46,14 @@ def wrapped(value: Any) -> Any:
 
 def identical(first: Any, second: Any) -> bool:
     """The operator ``is``."""
-    if type(first) is Choice or type(second) is Choice:
-        return _is_choice(*((first, second) if type(first) is Choice else (second, first)))
+    if type(first) is Choice:
+        return _is_choice(first, second)
+    if type(second) is Choice:
+        return _is_choice(second, first)
     kinds = type(first), type(second)
     if Unknown in kinds or Encoded in kinds:
-        may_be = (
-            Unknown in (first.__class__, second.__class__) or first.__class__ is second.__class__
-        )
+        classes = first.__class__, second.__class__
+        may_be = Unknown in classes or classes[0] is classes[1]
         return first is second or (may_be and RUN.guess())
     if all(kind in (int, Number) for kind in kinds):
         is_cached = any(type(it) is int and it in _CACHED_INTEGERS for it in (first, second))

@@ -162,8 +162,8 @@ class _FunctionRewriter:
         if shared := sorted(names & outer - self._globals):
             head.append(ast.Nonlocal(shared))
         # An annotation makes a variable local, even if only an inner loop assigns it.
-        for own in sorted(names - outer - self._globals):
-            head.append(ast.AnnAssign(store(own), ast.Constant(None), None, 1))
+        own = sorted(names - outer - self._globals)
+        head += [ast.AnnAssign(store(each), ast.Constant(None), None, 1) for each in own]
         arguments = ast.arguments(
             [], [ast.arg(each) for each in parameters], None, [], [], None, []
         )
@@ -263,12 +263,10 @@ class _FunctionRewriter:
         if not (self._emits and isinstance(value, _YIELDS)):
             return self._simple(node, context)
         operand = self._expression.visit(value.value or ast.Constant(None))
-        is_single = isinstance(value, ast.Yield)
-        call = (
-            ast.Call(load(_EMIT), [operand], [])
-            if is_single
-            else hook("each", operand, load(_EMIT))
-        )
+        if isinstance(value, ast.Yield):
+            call: ast.expr = ast.Call(load(_EMIT), [operand], [])
+        else:
+            call = hook("each", operand, load(_EMIT))
         stop = ast.If(_signal_is_not(ast.Constant(None)), [_returning(load(_SIGNAL), context)], [])
         return [ast.Assign([store(_SIGNAL)], call), stop]
 

@@ -190,7 +190,9 @@ def _computed_by_cases(name: str, left: Any, right: Any) -> Any:
         raise ZeroDivisionError("0 cannot be raised to a negative power")
     kinds = {left.__class__, right.__class__}
     if name in ("truediv", "pow") or kinds - {int, bool}:
-        return Unknown(str if str in kinds else float if name != "pow" else None)
+        if str in kinds:
+            return Unknown(str)
+        return Unknown(None if name == "pow" else float)
     return any_integer()
 
 
@@ -261,9 +263,9 @@ class Choice(StandIn):
         options = [each for each in own.options if each[0] < 0 or not own.may_be_text]
         cases = [own.code.equals(code) for code, _ in options]
         chosen = RUN.choose([*cases, own.code >= 0] if own.may_be_text else cases)
-        return (
-            options[chosen][1].value if chosen < len(options) else Choice(OneOf(own.code, (), True))
-        )
+        if chosen == len(options):
+            return Choice(OneOf(own.code, (), may_be_text=True))
+        return options[chosen][1].value
 
     def _operand(self) -> Any:
         """What stands for it in an operation other than equality."""

@@ -163,9 +163,8 @@ class SymbolicSubset(SubsetStore, made_as="subset"):
         if theirs is None:
             operands = [self.decided(), other.decided() if type(other) is SymbolicSubset else other]
             return getattr(operator, f"__{name}__")(*operands[:: -1 if is_reflected else 1])
-        result = SymbolicSubset(
-            other.__class__ if is_reflected and other.__class__ in _SETS else self.kind
-        )
+        is_of_other_kind = is_reflected and other.__class__ in _SETS
+        result = SymbolicSubset(other.__class__ if is_of_other_kind else self.kind)
         for key, has in self.has.items():
             pair = (theirs[key], has) if is_reflected else (has, theirs[key])
             result.has[key] = _SET_OPERATORS[name](*pair)

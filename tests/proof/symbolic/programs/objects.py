@@ -6,7 +6,9 @@ import contextlib
 import copy
 import dataclasses
 import functools
+import itertools
 import operator
+import queue
 import threading
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
@@ -255,3 +257,10 @@ def getters(a: int, log: Log) -> object:
 def lambdas_in_a_comprehension(a: int) -> object:
     readers = [lambda term=term: term for term in (a, a + 1)]
     return [max((1, 2), key=lambda it: it * sign) for sign in (1, -1)], readers[0]()
+
+
+def objects_of_the_library(a: int, log: Log) -> object:
+    waiting: queue.Queue[object] = queue.Queue()
+    waiting.put(a)
+    numbered = list(zip(itertools.count(a), log))
+    return waiting.get_nowait(), waiting.empty(), numbered, waiting
