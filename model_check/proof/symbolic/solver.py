@@ -89,7 +89,7 @@ class Solver:
     """A solver that remembers its answers."""
 
     def __init__(self) -> None:
-        self._z3 = IncrementalZ3(Attempt(seed=0, milliseconds=5_000))
+        self._z3 = IncrementalZ3(Attempt(seed=0, milliseconds=20_000))
         self._z3.push()
         self._writer = ScriptWriter()
         self._terms: dict[Sym, object] = {}
