@@ -1,4 +1,16 @@
 """The proof that a user's Raft in Python obeys the rules: ``raft-ref prove -- python adapter.py``.
 
-- `result` has what the proof returns.
+`model_check.proof.symbolic` runs the adapter's methods on unknown states and messages. All paths
+together give an inductive invariant, and under it each path must obey the guards of `spec.proof`.
+
+- `prove` is the entry, and `result` has what it returns.
+- `loading` runs the adapter's script up to `serve`. `steps` takes one step of a server, and `views`
+  reads what the adapter reports as terms. `names` knows what the code calls the servers.
+- `sampling` takes random runs, from which `layout` learns which fields vary. `shapes` makes these
+  fields unknowns. `abstraction` holds the shapes, each with the `candidates` for its invariant.
+- `cases` explores the paths of an event at a shape. `induction` follows all of them, and has the
+  `invariants` weakened until every path keeps them.
+- `goals` states the rules for a path, and `failures` checks them. `examples` finds small values for
+  a path, and `words` writes a formula in the user's fields.
+- `replay` runs an example of each path in plain Python.
 """

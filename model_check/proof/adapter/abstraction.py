@@ -122,7 +122,7 @@ class Abstraction:
         found = generalised(self.layout, name, value, holder)
         return [it._replace(shape=self._unique.setdefault(it.shape, it.shape)) for it in found]
 
-    # --- what is known of a shape ------------------------------------------------------------------
+    # --- what is known of a shape ----------------------------------------------------------------
 
     def invariant(self, shape: Shape, node: int | None = None) -> Invariant:
         """The invariant of a server's shape; without ``node``, of a message's."""

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 from functools import cache, cached_property
-from itertools import combinations, permutations
+from itertools import combinations, permutations, product
 from typing import NamedTuple
 
 from model_check.proof.adapter.goals import ANY_POSITION, Evidence
@@ -222,32 +222,36 @@ def state_invariant(shape: Shape, view: ServerView | None, evidence: Evidence) -
             chains.append([Candidate((view.base > 0).equals(view.base_term > 0))])
     chains += _of_fields(shape.leaves, shape.tables, further)
     numbers = _numbers_in(shape.leaves) + [Leaf(each, None) for each in further]
-    return Invariant([*chains, *_of_evidence(shape, numbers, evidence)])
+    return Invariant(
+        [*chains, *_of_evidence(shape, numbers, evidence), *_of_applying(numbers, evidence)]
+    )
 
 
 def _of_evidence(shape: Shape, numbers: list[Leaf], evidence: Evidence) -> Iterator[Chain]:
     """A server believes no more than it has been told."""
     vote_count = weighted_sum(0, ((indicator(each), 1) for each in evidence.votes.values()))
-    applying = [Leaf(each, None) for each in (*evidence.of_applying, evidence.ever_applied)]
     for own in numbers:
-        for rank, index in evidence.acknowledged.items():
-            if own.rank == rank:
-                yield _at_most(own, Leaf(index, rank))
-                yield [Candidate((own.is_there & (own.term > 0)).implies(evidence.votes[rank]))]
         if own.rank is None:
-            for bound in (evidence.confirmed, evidence.claimed, vote_count):
-                yield _at_most(own, Leaf(bound, None))
-            for other in applying:
-                yield _at_most(own, other)
-                yield _at_most(other, own)
-    for one, other in permutations(applying, 2):
-        yield [Candidate(one.term <= other.term)]
+            bounds = evidence.confirmed, evidence.claimed, vote_count
+            yield from (_at_most(own, Leaf(each, None)) for each in bounds)
+        elif own.rank in evidence.acknowledged:
+            yield _at_most(own, Leaf(evidence.acknowledged[own.rank], own.rank))
+            yield [Candidate((own.is_there & (own.term > 0)).implies(evidence.votes[own.rank]))]
     for number in (*evidence.acknowledged.values(), *evidence.numbers, *evidence.of_applying):
         yield [Candidate(number >= 0)]
     for flag, about in _flags(shape.leaves):
-        for rank, has_voted in evidence.votes.items():
-            if about in (None, rank):
-                yield [Candidate(flag.implies(has_voted))]
+        votes = (each for rank, each in evidence.votes.items() if about in (None, rank))
+        yield from ([Candidate(flag.implies(each))] for each in votes)
+
+
+def _of_applying(numbers: list[Leaf], evidence: Evidence) -> Iterator[Chain]:
+    """A server knows which entries it has applied."""
+    applying = [Leaf(each, None) for each in (*evidence.of_applying, evidence.ever_applied)]
+    for own, other in product((each for each in numbers if each.rank is None), applying):
+        yield _at_most(own, other)
+        yield _at_most(other, own)
+    for one, other in permutations(applying, 2):
+        yield [Candidate(one.term <= other.term)]
 
 
 def _is_of_fields(term: Sym) -> bool:
@@ -263,8 +267,10 @@ def message_invariant(shape: Shape) -> Invariant:
     numbers = [each.term for each in _numbers_in(payload)]
     for own in _numbers_in(each for each in shape.leaves if _is_of_fields(each.term)):
         sums = [one + other for one, other in combinations(numbers, 2)]
-        for term in (*(it + offset for offset in (0, 1, -1) for it in (*numbers, ZERO)), *sums):
-            chains.append([Candidate(own.term.equals(term), defines=(own.term.data, term))])
+        shifted = [each + offset for offset in (0, 1, -1) for each in (*numbers, ZERO)]
+        for term in (*shifted, *sums):
+            is_copy = Candidate(own.term.equals(term), defines=(own.term.data, term))
+            chains.append([is_copy])
         for other in _numbers_in(payload):
             chains += [_at_most(own, other), _at_most(other, own)]
     for described in (each for each in shape.tables if _is_of_fields(each.length)):

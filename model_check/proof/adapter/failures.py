@@ -9,11 +9,12 @@ from contextlib import suppress
 from functools import cache
 from pathlib import Path as FilePath
 
-from model_check.proof.adapter.examples import example_step, in_words, least_example
+from model_check.proof.adapter.examples import example_step, least_example
 from model_check.proof.adapter.goals import FIRST_REMOVED
 from model_check.proof.adapter.induction import Induction, Successor, Transition
 from model_check.proof.adapter.invariants import ROUNDS
 from model_check.proof.adapter.result import CodeLine, FailedGoal, Refusal, Threshold
+from model_check.proof.adapter.words import in_words
 from model_check.proof.interpreter.terms import FALSE, Sym
 from model_check.proof.symbolic.execution import RUN, Place, Refused, note_traceback
 from model_check.proof.symbolic.formulas import unknowns_in

@@ -7,7 +7,7 @@ only says what their symbols mean in the `views` of an adapter.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from functools import cache, cached_property, partial
 from typing import Any, cast
@@ -160,6 +160,12 @@ class StepView:
     restored: tuple[Sym, Sym] | None = None
     reports_restores: bool = False
 
+    @property
+    def keeps_log(self) -> bool:
+        """Whether the log has the very same terms before and after."""
+        one, other = ((it.log, it.base, it.base_term) for it in (self.before, self.after))
+        return one == other
+
 
 def _scalar(name: str, message: MessageView | None) -> Sym:
     own = dict(message.scalars) if message else {}
@@ -216,11 +222,7 @@ def _translation(step: StepView, number: int = 0) -> StepTranslation:
     """The symbols of `ANY_STEP`, but for its evidence and its output."""
     event = ANY_STEP.event
     before, after = step.before, step.after
-    is_kept = (before.log, before.base, before.base_term) == (
-        after.log,
-        after.base,
-        after.base_term,
-    )
+    is_kept = step.keeps_log
     first_removed = before.last + 1 if is_kept else unknown(f"{FIRST_REMOVED} {number}")()
     values = {
         ANY_STEP.server: ZERO,
@@ -230,7 +232,7 @@ def _translation(step: StepView, number: int = 0) -> StepTranslation:
         event.message: step.message,
         ANY_STEP.first_removed: first_removed,
     }
-    meanings = {
+    meanings: dict[str, Callable[..., Any]] = {
         **_OF_MESSAGES,
         vocabulary.is_majority_alone.name: lambda _: term_of(step.size == 1),
         **constants(values),
@@ -279,13 +281,7 @@ class StepGoals:
     @cached_property
     def definitions(self) -> Sym:
         """The definitions of the constants that only the goals have."""
-        changing = (
-            it
-            for part, it, _ in self._parts
-            if part.before.log != part.after.log
-            or part.before.base is not part.after.base
-            or part.before.base_term is not part.after.base_term
-        )
+        changing = (translation for part, translation, _ in self._parts if not part.keeps_log)
         return conjunction(each.of(ANY_STEP.definitions) for each in changing)
 
     @cached_property
@@ -348,7 +344,7 @@ def _guards(
             yield name, when.implies(with_output.of(_HYPOTHESES[name]))
 
 
-def _applying(step: StepView, evidence: Evidence) -> tuple[Sym, Mapping[SymFunction, Sym]]:
+def _applying(step: StepView, evidence: Evidence) -> tuple[Sym, dict[SymFunction, Sym]]:
     """APPLY-ORDER, which has no guard since Figure 3 does not need it; and its own evidence.
 
     After a restart, a state machine may begin anew, at the snapshot, or where it had been."""

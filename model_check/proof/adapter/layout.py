@@ -250,7 +250,10 @@ class Layout:
                 for part_name, part in zip(self.parts_of(name, value), value.parts, strict=True):
                     if not isinstance(part, Rows):
                         self._learn(part_name, part, sighting)
-            return
+        else:
+            self._learn_leaf(own, value, sighting)
+
+    def _learn_leaf(self, own: Field, value: Description, sighting: _Sighting) -> None:
         if isinstance(value, Integer | Opaque):
             own.forced.add(Role.INTEGER if isinstance(value, Integer) else Role.OPAQUE)
         elif isinstance(value, OneOf):

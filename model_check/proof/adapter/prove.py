@@ -9,7 +9,6 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from model_check.proof.adapter import cases
-from model_check.proof.adapter.examples import in_words
 from model_check.proof.adapter.failures import (
     Failures,
     code_line,
@@ -23,11 +22,11 @@ from model_check.proof.adapter.induction import Induction
 from model_check.proof.adapter.loading import Subject, fixed_servers, served_adapter, subject_of
 from model_check.proof.adapter.replay import Replayed, Replayer
 from model_check.proof.adapter.result import FailedGoal, Refusal, SizeProof
-from model_check.proof.adapter.views import KIND_NUMBERS
+from model_check.proof.adapter.views import KIND_NUMBERS, ROLE_NAMES
+from model_check.proof.adapter.words import in_words
 from model_check.proof.symbolic.execution import RUN, Path, Refused
 from model_check.proof.symbolic.prover import Prover
 
-_ROLES = ("follower", "candidate", "leader")
 _OF_FEATURES = {
     "pre_vote": "Of pre-vote, only that it is safe is proved, not that it prevents disruption.",
     "snapshots": "A snapshot holds the state machine as of the index that it names.",
@@ -147,7 +146,7 @@ def _invariants(induction: Induction) -> Iterator[str]:
     lines: dict[str, None] = {}
     for shape in induction.shapes[node]:
         view = induction.abstraction.shown(node, shape).view
-        role = _ROLES[view.role.data] if view and view.role.op == "number" else "server"
+        role = ROLE_NAMES[view.role.data] if view and view.role.op == "number" else "server"
         for candidate in induction.abstraction.invariant(shape, node).candidates:
             lines[f"{role}: {in_words(candidate.formula, induction.names.by_rank(node))}"] = None
     yield from lines

@@ -91,7 +91,7 @@ class _RandomRun:
             if self._in_flight:
                 return self._delivery()
         if draw < 0.05 or not (leaders or self._in_flight):
-            # Without a pause, few elections would end, and a Raft with pre-vote would stay in term 1.
+            # Without a pause, few elections would end, and pre-vote would keep the terms low.
             self._calm = chance.choice([0, 4 * len(self._subject.nodes)])
             self._in_flight = self._in_flight[: 0 if self._calm else None]
             event = "election_timeout"
@@ -106,7 +106,7 @@ class _RandomRun:
             return self._delivery() if self._in_flight else (node, "election_timeout")
         command = f"v{next(self._commands)}"
         RUN.sampled_texts.add(command)
-        arguments = {
+        arguments: dict[str, list[object]] = {
             "propose": [command],
             "compact": [max(self._commits[node], 1)],
             "transfer": [chance.choice(self._subject.nodes)],

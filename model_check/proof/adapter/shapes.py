@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Hashable, Iterator
 from dataclasses import dataclass, field, replace
-from functools import reduce
+from functools import partial, reduce
 from typing import NamedTuple
 
 from model_check.proof.adapter.layout import (
@@ -55,6 +55,7 @@ from model_check.proof.symbolic.descriptions import (
 )
 from model_check.proof.symbolic.execution import Refused
 from model_check.proof.symbolic.formulas import POSITION, unknown
+from model_check.proof.symbolic.loop_heads import term_like
 
 
 class Leaf(NamedTuple):
@@ -124,11 +125,13 @@ def generalised(layout: Layout, name: str, value: Description, own: int) -> Iter
     except _Undecided as undecided:
         choice = undecided.choice
         for code, _ in choice.options:
-            known = with_terms(
-                value, lambda it, code=code: term_of(code) if it is choice.code else it
-            )  # type: ignore[misc]
+            known = with_terms(value, partial(_with_code, choice.code, code))
             for each in generalised(layout, name, known, own):
                 yield each._replace(when=choice.code.equals(code) & each.when)
+
+
+def _with_code(undecided: Sym, code: int, term: Sym) -> Sym:
+    return term_of(code) if term is undecided else term
 
 
 class _Place(NamedTuple):
@@ -402,7 +405,5 @@ def _columns_of(shape: Description, form: Description) -> Iterator[tuple[Sym, Sy
         for pair in zip(shape.parts, form.parts, strict=True):
             yield from _columns_of(*pair)
     elif isinstance(shape, Integer | OneOf):
-        one_of = as_one_of(form)
-        term = integer_of(form) if isinstance(shape, Integer) else one_of and one_of.code
-        assert term is not None
+        term = term_like(shape, form)
         yield (shape.term if isinstance(shape, Integer) else shape.code), term

@@ -37,6 +37,7 @@ ROLE_NUMBERS = {
     "candidate": int(vocabulary.CANDIDATE.head),
     "leader": int(vocabulary.LEADER.head),
 }
+ROLE_NAMES = {number: name for name, number in reversed(ROLE_NUMBERS.items())}
 _STATE_FIELDS = ("current_term", "voted_for", "role", "log", "commit_index")
 _NO_COMMAND = with_codes([Constant(None)])
 _NOBODY = term_of(-1)

@@ -183,6 +183,8 @@ def _next(iterator: Any, *default: Any) -> Any:
 
 def _reversed(values: Any) -> Any:
     values = real(values)
+    if type(values) is SymbolicRange:
+        return RUN.models.generated(reversed(values))
     if type(values) is SymbolicList or not hasattr(type(values), "__reversed__"):
         return RUN.models.backwards(values)
     return RUN.models.called(values.__reversed__) if contents(values) else reversed(values)

@@ -8,6 +8,7 @@ changes are modelled: tuples become lists, and keys become strings.
 from __future__ import annotations
 
 import base64
+import codecs
 import dataclasses
 import json
 import pickle
@@ -88,6 +89,7 @@ class Encoded(StandIn):
 
     def __eq__(self, other: object) -> bool:
         if type(other) is Encoded:
+            RUN.assumptions["Equal values are encoded as equal texts."] = None
             both = self.description(), other.description()
             surely, possibly = are_same(*both), may_be_same(*both)
             if RUN.decide(surely):
@@ -125,6 +127,8 @@ def decoded(value: object, *encodings: Encoding) -> Any:
 
 def convert_text(value: Any, name: str, *arguments: object, **keywords: object) -> Any:
     """Call a method of a string, or of bytes, that is a stand-in."""
+    if name in ("encode", "decode") and not _keeps_text(value, *arguments, **keywords):
+        return Unknown(value.__class__).call_method(name, *arguments, **keywords)
     undone = {"encode": TEXT, "decode": BYTES}.get(name)
     inner = decoded(value, undone) if undone else None
     if inner:
@@ -135,6 +139,18 @@ def convert_text(value: Any, name: str, *arguments: object, **keywords: object) 
     return Unknown(value.__class__).call_method(name, *arguments, **keywords)
 
 
+def _keeps_text(value: Any, encoding: object = "utf-8", errors: object = "strict") -> bool:
+    """Whether a codec gives back what it is given. Only UTF-8 does so for any command."""
+    if type(encoding) is not str or errors != "strict":
+        return False
+    name = codecs.lookup(encoding).name
+    inner = value.description()
+    while isinstance(inner, Compound) and inner.kind in (BYTES, TEXT):
+        (inner,) = inner.parts
+    is_encoded = isinstance(inner, Compound)
+    return name == "utf-8" or (is_encoded and name in ("ascii", "iso8859-1"))
+
+
 # --- copies --------------------------------------------------------------------------------------
 
 
@@ -142,7 +158,7 @@ def copy_of(value: object, methods: tuple[str, ...] = ()) -> Description:
     """The description of a deep copy, in which no class has one of these methods of its own."""
     describer = Describer(is_copy=True)
     copy = describer.describe(value)
-    mutable = [id(each) for each in describer.mutable if id(each) not in RUN.frozen]
+    mutable = [id(each) for each in describer.mutable]
     if methods and len(set(mutable)) < len(mutable):
         RUN.refuse("a copy of objects that share a part", "Copy the parts one by one.")
     for kind in {each.kind for each in within_description(copy) if isinstance(each, Compound)}:

@@ -33,6 +33,8 @@ PRODUCER = "__producer__"
 LONGEST_UNROLLED = 9
 """A known range that is longer is summarised too, since each iteration may add paths."""
 
+_IN_ORDER = frozenset(range(8))
+"""A set of such numbers has them in ascending order."""
 _FORKING: set[object] = set()
 """The loops in which several iterations have had more than one path."""
 
@@ -194,6 +196,8 @@ def each(iterable: Any, body: Body) -> Any:
         iterator = RUN.models.called(kind.__iter__, iterable)
         if iterator is not iterable:
             return each(iterator, body)
+    if kind in (set, frozenset) and not all(each in _IN_ORDER for each in iterable):
+        RUN.assumptions["No step depends on the order of a set's members."] = None
     require_restorable(iterable)
     return _each_known(iterable, body)
 

@@ -288,7 +288,8 @@ def filtered(test: Any, values: Iterable[Any]) -> Iterator[Any]:
 
 def backwards(values: Any) -> Iterator[Any]:
     """`reversed` of a sequence."""
-    return (values[position] for position in range(len(values) - 1, -1, -1))
+    positions = range(len(values) - 1, -1, -1)
+    return (values[each] for each in taken_while(lambda it: it < len(values), positions))
 
 
 def chained(*iterables: Iterable[Any]) -> Iterator[Any]:
