@@ -26,6 +26,7 @@ from spec.proof.vocabulary import (
     APPEND_ENTRIES,
     INSTALL_SNAPSHOT,
     LEADER,
+    destination,
     entry_term,
     has_entry_for,
     is_acknowledgement,
@@ -36,6 +37,7 @@ from spec.proof.vocabulary import (
     match_index,
     message_term,
     sent_entry,
+    source,
 )
 
 _OF_REQUESTS = (
@@ -69,6 +71,11 @@ _NEEDED = {
         "commit-index-is-known",
         "known-index-is-committed",
         "later-leaders-have-committed-entries",
+    ),
+    "leader-gets-no-other-request": (
+        "append-entries-are-from-leaders",
+        "leaders-are-recorded",
+        "one-leader-per-term",
     ),
     "acknowledgement-is-in-log": (
         "sent-acknowledgements-are-matched",
@@ -107,9 +114,12 @@ def of_received(server: SymbolicServer, event: SymbolicEvent) -> dict[str, Expr]
 
 
 def of_unchecked(server: SymbolicServer, event: SymbolicEvent) -> dict[str, Expr]:
-    """Further facts, by name, for servers that check less than the core: an acknowledged index is
-    in the leader's log, the last index that a log shares with a request decides whether they agree,
-    and no snapshot conflicts with a committed entry."""
+    """Further facts, by name, for servers that check less than the core does.
+
+    An acknowledged index is in the leader's log. The last index that a log shares with a request
+    decides whether they agree. No snapshot conflicts with a committed entry. And no other server
+    sends a request in a leader's term.
+    """
     reply = request = event.message
     log = server.log
     shared = Min(log.length, last_new_index(request))
@@ -139,7 +149,16 @@ def of_unchecked(server: SymbolicServer, event: SymbolicEvent) -> dict[str, Expr
         log.base <= included,
         Or(included <= server.commit_index, Equal(included, log.base)),
     )
+    is_to_leader = And(
+        event.is_receipt,
+        Equal(kind(request), APPEND_ENTRIES),
+        Equal(message_term(request), server.current_term),
+        Equal(server.role, LEADER),
+    )
     return {
+        "leader-gets-no-other-request": Implies(
+            is_to_leader, Equal(source(request), destination(request))
+        ),
         "snapshot-has-committed-entry": Implies(
             is_old_snapshot, log.has_term(included, last_included_term(request))
         ),

@@ -7,7 +7,8 @@ together give an inductive invariant, and under it each path must obey the guard
 - `loading` runs the adapter's script up to `serve`. `steps` takes one step of a server, and `views`
   reads what the adapter reports as terms. `names` knows what the code calls the servers.
 - `sampling` takes random runs, from which `layout` learns which fields vary. `shapes` makes these
-  fields unknowns. `abstraction` holds the shapes, each with the `candidates` for its invariant.
+  fields unknowns, after some `conversions`.
+- `abstraction` holds the shapes, each with the `candidates` for its invariant.
 - `cases` explores the paths of an event at a shape. `induction` follows all of them, and has the
   `invariants` weakened until every path keeps them.
 - `goals` states the rules for a path, and `failures` checks them. `examples` finds small values for

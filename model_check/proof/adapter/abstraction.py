@@ -8,11 +8,13 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Hashable, Iterator, Mapping
+from dataclasses import replace
 from math import isqrt
 
 from model_check.proof.adapter import cases
 from model_check.proof.adapter.candidates import Invariant, message_invariant, state_invariant
 from model_check.proof.adapter.cases import Explored, Shown
+from model_check.proof.adapter.conversions import Conversions
 from model_check.proof.adapter.goals import evidence_for
 from model_check.proof.adapter.invariants import weaken_by_sample
 from model_check.proof.adapter.layout import Layout
@@ -52,13 +54,18 @@ class Abstraction:
         self._shown: Explored[tuple[int, Shape], Shown] = Explored()
         self._unique: dict[Shape, Shape] = {}
         self._general: dict[tuple[int, str, Description], list[Generalised]] = {}
-        self._samples = list(samples(subject, initial))
+        found = list(samples(subject, initial))
+        self._conversions = Conversions((each.result.server for each in found), len(initial))
+        self._samples = [
+            each._replace(result=replace(each.result, server=self._convert(each.result.server)))
+            for each in found
+        ]
+        for node, state in initial.items():
+            self.layout.learn(SERVER, self._convert(state), node, "follower")
         for node, role, result in self._samples:
             self.layout.learn(SERVER, result.server, node, role)
             for sent in result.sent:
                 self.layout.learn(_name_of(sent), sent.description, (node, sent.destination))
-        for node, state in initial.items():
-            self.layout.learn(SERVER, self.layout.with_encodings(SERVER, state), node, "follower")
         self.layout.settle()
 
     def begin(self) -> None:
@@ -81,9 +88,8 @@ class Abstraction:
 
     # --- shapes ----------------------------------------------------------------------------------
 
-    def of_start(self, node: int, state: Description) -> list[Generalised]:
-        """The shapes of a new server."""
-        return self.of_state(node, self.layout.with_encodings(SERVER, state))
+    def _convert(self, state: Description) -> Description:
+        return self._conversions.converted(state)
 
     def of_state(self, node: int, state: Description) -> list[Generalised]:
         """The shapes of a server's state.
@@ -110,6 +116,7 @@ class Abstraction:
     ) -> list[Generalised]:
         key = holder, name, value
         if key not in self._general:
+            value = self._convert(value) if name == SERVER else value
             version = self.layout.version
             self.layout.learn(name, value, owner)
             if self.layout.version != version:

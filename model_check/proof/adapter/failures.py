@@ -12,7 +12,7 @@ from pathlib import Path as FilePath
 from model_check.proof.adapter.examples import example_step, least_example
 from model_check.proof.adapter.goals import FIRST_REMOVED
 from model_check.proof.adapter.induction import Induction, Successor, Transition
-from model_check.proof.adapter.invariants import ROUNDS
+from model_check.proof.adapter.invariants import MOST_ROUNDS, ROUNDS
 from model_check.proof.adapter.result import CodeLine, FailedGoal, Refusal, Threshold
 from model_check.proof.adapter.words import in_words
 from model_check.proof.interpreter.terms import FALSE, Sym
@@ -21,7 +21,6 @@ from model_check.proof.symbolic.formulas import unknowns_in
 from model_check.proof.symbolic.instances import has_quantifier
 from model_check.proof.symbolic.solver import TooLarge
 
-MOST_ROUNDS = 3
 MOST_REPORTED = 3
 """The most failed goals that get an example."""
 _SUSPECTS = 8
@@ -71,7 +70,6 @@ class Failures:
 
     def __init__(self, induction: Induction) -> None:
         self._induction = induction
-        self.refusals: dict[Refusal, None] = {}
         self.goals = 0
         self._failing: dict[object, list[tuple[Transition, tuple[Sym, ...]]]] = {}
         """By rule, or by the line of an exception: the paths, each with the failing conditions."""
@@ -94,13 +92,11 @@ class Failures:
             for successor in transition.successors:
                 self._check_rules(transition, successor)
             return
-        key = refusal_of(error) if isinstance(error, Refused) else note_traceback(error)[-1:]
-        if key in self.refusals or self._holds(transition, transition.conditions, FALSE, key):
-            return
-        if isinstance(key, Refusal):
-            self.refusals[key] = None
-        else:
-            self._failing.setdefault(key, []).append((transition, transition.conditions))
+        # The induction has ended at any refusal that can be reached.
+        key = note_traceback(error)[-1:]
+        conditions = transition.conditions
+        if not isinstance(error, Refused) and not self._holds(transition, conditions, FALSE, key):
+            self._failing.setdefault(key, []).append((transition, conditions))
 
     def _check_rules(self, transition: Transition, successor: Successor) -> None:
         goals = successor.goals.goals

@@ -13,6 +13,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from functools import partial
+from typing import cast
 
 from model_check.proof.adapter import cases
 from model_check.proof.adapter.abstraction import Abstraction, LayoutChanged
@@ -24,7 +25,7 @@ from model_check.proof.adapter.goals import (
     facts_of_receipt,
     step_goals,
 )
-from model_check.proof.adapter.invariants import ROUNDS, Weakener, binder
+from model_check.proof.adapter.invariants import MOST_ROUNDS, ROUNDS, Weakener, binder
 from model_check.proof.adapter.loading import Subject
 from model_check.proof.adapter.shapes import Binding, Generalised, Shape
 from model_check.proof.adapter.steps import SentMessage, StepResult
@@ -91,7 +92,8 @@ class Induction:
         """Find the shapes, and weaken the invariants until they are inductive.
 
         Raises:
-            Refused: if there is no end to the shapes, or a server does not begin as a new one.
+            Refused: if a step cannot be followed, there is no end to the shapes, or a server does
+                not begin as a new one.
         """
         while True:
             self.shapes = {node: {} for node in self.subject.nodes}
@@ -131,7 +133,7 @@ class Induction:
         return self._progress() != before
 
     def _start(self, node: int, path: Path) -> None:
-        for start in self.abstraction.of_start(node, path.value):
+        for start in self.abstraction.of_state(node, path.value):
             conditions = (*path.conditions, start.when)
             self._reach(node, start.shape, start.binding | self._initial_evidence, TRUE, conditions)
             shown = self.abstraction.shown(node, start.shape).renamed("after")
@@ -150,6 +152,7 @@ class Induction:
             self._take_case(case)
         for path in self.abstraction.shown(node, shape).failing:
             conditions = (*path.conditions,)
+            self._stop_if_refused(path, self.assumed(node, shape), conditions)
             if self.prover.is_possible(self.assumed(node, shape), conditions, ROUNDS):
                 self.transitions.append(Transition(Case(node, shape, "state"), path, conditions))
 
@@ -168,10 +171,17 @@ class Induction:
             is_known = is_usual or id(path) in self._possible
             if is_known or self.prover.is_possible(assumed, conditions):
                 self._possible[id(path)] = path
+                self._stop_if_refused(path, assumed, conditions)
                 transition = Transition(case, path, conditions, message)
                 self.transitions.append(transition)
                 if not path.error:
                     self._follow(transition, assumed, before.view)
+
+    def _stop_if_refused(self, path: Path, assumed: Sym, conditions: tuple[Sym, ...]) -> None:
+        """End the search at a refusal that can be reached. No weaker invariant would exclude it."""
+        is_refused = isinstance(path.error, Refused)
+        if is_refused and self.prover.is_possible(assumed, conditions, MOST_ROUNDS):
+            raise cast(Refused, path.error)
 
     def _received(
         self, case: Case, before: ServerView | None

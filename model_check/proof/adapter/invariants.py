@@ -18,6 +18,8 @@ from model_check.proof.symbolic.solver import Example
 
 ROUNDS = 2
 """The rounds of instances for a question on an invariant."""
+MOST_ROUNDS = 3
+"""Those for a goal, before it counts as failed."""
 LONGEST_SAMPLE = 16
 """A sample with a longer list costs more than the questions that it saves."""
 

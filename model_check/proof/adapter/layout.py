@@ -8,11 +8,9 @@ value known, or makes it an unknown. A wrong choice costs time or a proof, but n
 
 from __future__ import annotations
 
-import json
 import re
 from collections import Counter, defaultdict, deque
 from collections.abc import Hashable, Iterable, Iterator
-from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from enum import Enum, auto
 
@@ -37,7 +35,6 @@ from model_check.proof.symbolic.descriptions import (
     with_codes,
     with_terms,
 )
-from model_check.proof.symbolic.encodings import JSON
 from model_check.proof.symbolic.formulas import POSITION
 from model_check.proof.symbolic.heap import Encoding, copy_described
 from model_check.proof.symbolic.objects import Attribute
@@ -184,8 +181,6 @@ class Layout:
         self.version = 0
         """It rises whenever a field gets another role, or more values for its unknown."""
         self._is_settled = False
-        self._encoded: set[str] = set()
-        """The fields that have held JSON."""
 
     def field_of(self, name: str, value: Description) -> Field:
         """The field for a value. A container has another one than a constant in the same place."""
@@ -217,17 +212,6 @@ class Layout:
         for own in self.fields.values():
             self._settle(own)
 
-    def with_encodings(self, name: str, value: Description) -> Description:
-        """A first state, with each literal such as ``"[0, null]"`` as JSON, if its field has held
-        JSON later. It then has the same shape as those states."""
-        if isinstance(value, Compound):
-            names = self.parts_of(name, value)
-            return replace(value, parts=tuple(map(self.with_encodings, names, value.parts)))
-        if isinstance(value, Constant) and type(value.value) is str and name in self._encoded:
-            with suppress(ValueError):
-                return Compound(JSON, (), (copy_described(json.loads(value.value)),))
-        return value
-
     def keep_known(self, names: Iterable[str]) -> None:
         """Make no unknowns of some fields that hold flags."""
         for own in map(self.fields.__getitem__, names):
@@ -244,7 +228,6 @@ class Layout:
             sighting.touched.setdefault(id(own), (own, _signature(own)))
         own.kinds.add(kind_of(value))
         if isinstance(value, Compound | Subset):
-            self._encoded.update([name] * (value.kind is JSON))
             self._learn_container(own, value, sighting)
             if (own.role if self._is_settled else self._of_container(own)) not in _COLLAPSED:
                 for part_name, part in zip(self.parts_of(name, value), value.parts, strict=True):

@@ -63,26 +63,29 @@ def _proved(subject: Subject, result: SizeProof) -> SizeProof:
         induction = Induction(subject, starts)
         induction.run()
     except Refused as refused:
-        return replace(result, refusals=(refusal_of(refused),))
+        return replace(_with_hints(result, subject), refusals=(refusal_of(refused),))
     failures = Failures(induction)
     replayer = Replayer(induction)
     replays = [(each, replayer.replay(each)) for each in induction.transitions]
     differing = [each.path for each, replayed in replays if replayed is Replayed.DIFFERS]
     failed = tuple(failures.failed_goals())
-    refusals = [*failures.refusals, *_of_differences(differing), *_of_kinds(induction, failed)]
+    refusals = [*_of_differences(differing), *_of_kinds(induction, failed)]
     return replace(
-        result,
+        _with_hints(result, subject),
         failed=failed,
         refusals=tuple(refusals),
         assumptions=tuple(_assumptions(subject)),
         suspects=failures.suspects(),
-        thresholds=thresholds(subject.nodes),
-        commands=tuple(RUN.texts),
         invariants=tuple(_invariants(induction)),
         paths=len(induction.transitions),
         goals=failures.goals,
         replayed=sum(replayed is Replayed.AGREES for _, replayed in replays),
     )
+
+
+def _with_hints(result: SizeProof, subject: Subject) -> SizeProof:
+    """The result, with the numbers and texts that may guide the search for a real run."""
+    return replace(result, thresholds=thresholds(subject.nodes), commands=tuple(RUN.texts))
 
 
 def _with_error(result: SizeProof, path: Path) -> SizeProof:

@@ -217,7 +217,7 @@ class _Generaliser:
 
     def _places(self, value: Compound | Subset, place: _Place) -> Iterator[_Place]:
         fields = [*self._layout.parts_of(place.field, value)]
-        listed = self._servers_of_list(value, fields)
+        listed = self._servers_of_list(value, place)
         for number, (name, label) in enumerate(zip(fields, labels_of(value), strict=True)):
             rank = place.rank
             if name.endswith("[*]") and name != place.field:
@@ -228,28 +228,27 @@ class _Generaliser:
                 label = f"[S{rank}]"
             yield _Place(name, place.name + label, (*place.address, number), rank, place.is_there)
 
-    def _servers_of_list(self, value: Compound | Subset, fields: list[str]) -> dict[int, int]:
-        """By position, the server that each number of a list is probably about."""
-        roles = {self._layout.fields[each].role for each in fields} if is_list(value) else set()
-        match value:
-            case Compound(parts=(Constant(name), _)) if value.kind is tuple:  # a server's number
-                is_known = self._layout.fields[fields[0]].role is Role.KNOWN
-                if is_known and Role.INTEGER in roles and (node := self._names.node_of(name)):
-                    return {1: node} if fields[0].startswith("self") else {}
+    def _servers_of_list(self, value: Compound | Subset, place: _Place) -> dict[int, int]:
+        """By position, the server that each element of a list is probably about."""
+        if not (is_list(value) and place.field.startswith("self")) or place.rank is not None:
+            return {}
+        # Records, such as ``(peer, match_index)``, name their servers in one of their parts.
+        records = [each.parts for each in value.parts if isinstance(each, Compound)]
+        for column in zip(*records, strict=False) if len(records) == len(value.parts) else ():
+            named = [self._names.node_of(it.value) for it in column if isinstance(it, Constant)]
+            if len({*named} - {None}) == len(column) >= len(self._names.nodes) - 1:
+                return {position: node for position, node in enumerate(named) if node}
         nodes = self._names.nodes
-        peers = self._names.by_rank(self._own)[1:]
         by_length = {
-            len(nodes) - 1: dict(enumerate(peers)),
+            len(nodes) - 1: dict(enumerate(self._names.by_rank(self._own)[1:])),
             len(nodes): dict(enumerate(nodes)),
             len(nodes) + 1: {node: node for node in nodes},
         }
-        is_of_server = (
-            fields
-            and fields[0].startswith("self")
-            and not roles.isdisjoint((Role.INTEGER, Role.CHOICE))
-        )
-        is_numbers = all(kind_of(each) in (int, bool) for each in value.parts)
-        return by_length.get(len(fields), {}) if is_of_server and is_numbers else {}
+        fields = (self._layout.fields[it] for it in self._layout.parts_of(place.field, value))
+        varies = bool(records) or any(each.role in (Role.INTEGER, Role.CHOICE) for each in fields)
+        kinds = {kind_of(each) for each in value.parts} - {type(None)}
+        is_uniform = len(kinds) == 1 and kinds.isdisjoint((list, str))
+        return by_length.get(len(value.parts), {}) if varies and is_uniform else {}
 
     def _rank(self, name: object) -> int:
         node = self._names.node_of(name)

@@ -27,7 +27,14 @@ from model_check.proof.symbolic.iteration import (
     require_restorable,
 )
 from model_check.proof.symbolic.lists import SymbolicList, sequence
-from model_check.proof.symbolic.objects import assembled, blank, contents, fill, is_value_kind
+from model_check.proof.symbolic.objects import (
+    assembled,
+    blank,
+    contents,
+    fill,
+    indexed_dict,
+    is_value_kind,
+)
 from model_check.proof.symbolic.operations import is_stand_in
 from model_check.proof.symbolic.scalars import (
     Choice,
@@ -97,7 +104,8 @@ _EXAMPLES: dict[type, object] = {Generated: (each for each in range(0)), Symboli
 def _type(value: Any, *others: Any) -> Any:
     if others or (type(value) is Unknown and value.kind is None):
         Unknown().refuse()
-    return value.__class__ if is_stand_in(value) else type(_EXAMPLES.get(type(value), value))
+    is_model = is_stand_in(value) or type(value) is indexed_dict()
+    return value.__class__ if is_model else type(_EXAMPLES.get(type(value), value))
 
 
 def _get_attribute(thing: Any, name: Any, *default: Any) -> Any:
@@ -154,6 +162,8 @@ def _to_set(kind: type, values: Any = ()) -> Any:
 def _to_dict(kind: Any, values: Any = (), /, **keywords: Any) -> Any:
     if type(values) is Unknown:
         return Unknown(kind)
+    if kind is dict and not keywords and type(values) is indexed_dict():
+        return values.copy()
     if kind is dict and not keywords and (subset := undecided(values)) is not None:
         return subset.converted(dict) if subset.kind is dict else subset.refuse()
     values = real(values)

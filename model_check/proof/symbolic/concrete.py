@@ -33,7 +33,14 @@ from model_check.proof.symbolic.descriptions import (
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.formulas import at
 from model_check.proof.symbolic.heap import Encoding
-from model_check.proof.symbolic.objects import assembled, blank, contents, fill, is_value_kind
+from model_check.proof.symbolic.objects import (
+    assembled,
+    blank,
+    contents,
+    fill,
+    indexed_dict,
+    is_value_kind,
+)
 from model_check.proof.symbolic.solver import LONGEST_RANGE, Example, TooLarge
 
 _DECODERS: dict[Encoding, Callable[[Any], Any]] = {
@@ -91,7 +98,9 @@ class ConcreteValues:
             case OneOf():
                 return self._option(value)
             case Opaque():
-                return self.make(value.example, address) if value.example else (value.kind or int)()
+                own = self.make(value.example, address) if value.example else (value.kind or int)()
+                self._objects[address] = own
+                return own
             case Reference():
                 return self._objects[value.address]
             case Subset():
@@ -111,6 +120,10 @@ class ConcreteValues:
     def _compound(self, value: Compound, address: Address) -> Any:
         if isinstance(value.kind, Encoding):
             return encodings.ENCODERS[value.kind](self.make(value.parts[0], (*address, 0)))
+        if value.kind is indexed_dict():
+            first, rows, *_ = (self.make(*each) for each in self._parts(value, address))
+            self._objects[address] = dict(enumerate(rows, first))
+            return self._objects[address]
         if is_value_kind(value.kind):
             parts = [self.make(*each) for each in self._parts(value, address)]
             return assembled(value.kind, value.keys, parts)
@@ -142,6 +155,11 @@ class ConcreteValues:
         kind = value.kind
         if isinstance(kind, Encoding):
             return type(real) is kind.kind and self._matches_encoded(value, real)
+        if kind is indexed_dict():
+            self._objects[address] = real
+            first, rows, *_ = value.parts
+            keys = [*range(self.make(first), self.make(first) + len(real))]
+            return keys == [*real] and self.matches(rows, [*real.values()], (*address, 1))
         is_model = getattr(kind, "__module__", None) == RUN.models.Count.__module__
         if is_model or callable(real):  # the plain run has its own counterparts of these
             return True

@@ -31,7 +31,7 @@ from model_check.proof.symbolic.descriptions import (
 )
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.heap import Describer, Encoding, built
-from model_check.proof.symbolic.objects import Attribute, is_value_kind
+from model_check.proof.symbolic.objects import Attribute, indexed_dict, is_value_kind
 from model_check.proof.symbolic.sameness import are_same, may_be_same
 from model_check.proof.symbolic.stand_ins import (
     ARITHMETIC,
@@ -249,6 +249,8 @@ def _json_constant(constant: Constant) -> Constant:
 
 def _json_container(part: Compound | Subset, sorts_keys: bool) -> Description:
     kind = part.kind
+    if kind is indexed_dict():
+        RUN.refuse("a log in a dict as JSON", "Encode the list of its values.")
     if isinstance(kind, Encoding) and kind.kind is str:
         return part
     if isinstance(kind, type) and issubclass(kind, list | tuple):

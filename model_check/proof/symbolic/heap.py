@@ -182,7 +182,8 @@ class Builder:
             case OneOf():
                 return choice(value)
             case Opaque():
-                return Unknown(value.kind)
+                self._known[address] = Unknown(value.kind)
+                return self._known[address]
             case Reference():
                 return self._known[value.address]
             case Subset():

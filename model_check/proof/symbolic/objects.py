@@ -99,6 +99,11 @@ def _slots(kind: type) -> dict[str, MemberDescriptorType]:
     return {name: it for name, it in members if type(it) is MemberDescriptorType}
 
 
+def indexed_dict() -> Any:
+    """The class `python_objects.IndexedDict`, as it was rewritten."""
+    return sys.modules[f"{_OWN_PACKAGE}.python_objects"].IndexedDict
+
+
 def attributes_of(thing: Any) -> dict[str, Any]:
     """The attributes that an instance itself has."""
     kind = type(thing)

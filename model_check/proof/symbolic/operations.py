@@ -10,6 +10,7 @@ import sys
 from collections import defaultdict, deque
 from collections.abc import Callable, Mapping, Set
 from functools import cache
+from types import FunctionType
 from typing import Any
 
 from model_check.proof.interpreter.terms import disjunction
@@ -119,7 +120,8 @@ def is_in(value: Any, container: Any) -> bool:
         return value in as_symbolic(container)
     if kind in (str, bytes) and is_stand_in(value):
         return RUN.guess()
-    is_hashed = not is_stand_in(container) and isinstance(container, Set | Mapping)
+    is_own = type(getattr(kind, "__contains__", None)) is FunctionType
+    is_hashed = not (is_own or is_stand_in(container)) and isinstance(container, Set | Mapping)
     may_be_among = (kind is tuple or is_hashed) and type(value) in (Choice, Number)
     if may_be_among and all(map(is_constant, container)):
         return _is_among_constants(value, container)

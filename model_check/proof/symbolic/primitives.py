@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Any
+from typing import Any, NoReturn
 
 from model_check.proof.interpreter.terms import maximum, minimum
 from model_check.proof.symbolic.arithmetic import greater, lesser
@@ -56,6 +56,24 @@ def require(holds: object) -> None:
 def refuse_changed_list() -> None:
     """Refuse a loop over `zip` that changes the length of one of its lists, and goes on."""
     RUN.refuse("a change of a list within a loop over it", "Loop over a copy.")
+
+
+def refuse_indexed_dict() -> NoReturn:
+    """Refuse an operation that `IndexedDict` lacks."""
+    RUN.refuse(
+        "this use of a dict whose keys are the indexes of a log",
+        "Add entries only at its end, and delete them up to its end; or keep the log in a list.",
+    )
+
+
+def has_known_length(values: Any) -> bool:
+    """Whether the length of a list is known."""
+    return bool(values.is_known)
+
+
+def refuse_sorting() -> NoReturn:
+    """Refuse to sort a list of unknown length that may be out of order."""
+    RUN.refuse("sorting a list of unknown length", "Keep the list in its order.")
 
 
 def refuse_further_use(values: object) -> None:

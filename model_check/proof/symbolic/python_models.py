@@ -203,7 +203,11 @@ def sorted_list(values: Iterable[Any], /, *, key: Any = None, reverse: bool = Fa
         return members
     elements = to_list(values)
     keys = None if key is None else [key(each) for each in elements]
-    return primitives.in_order(elements, keys, reverse=bool(reverse))
+    if primitives.has_known_length(elements):
+        return primitives.in_order(elements, keys, reverse=bool(reverse))
+    if not all_of(one < other for one, other in pairwise(elements if keys is None else keys)):
+        primitives.refuse_sorting()
+    return elements[::-1] if reverse else elements
 
 
 def largest(count: int, values: Iterable[Any], key: Any = None) -> Any:

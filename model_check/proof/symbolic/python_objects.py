@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import queue
 import random
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from typing import Any
 
 from model_check.proof.symbolic import primitives
@@ -98,3 +98,106 @@ class Suppress:
 
     def __exit__(self, kind: Any, error: Any, traceback: object) -> bool:
         return error is not None and primitives.is_caught(error, self.kinds)
+
+
+class IndexedDict(Mapping[int, Any]):
+    """A dict whose keys are consecutive integers in ascending order, such as a log by index.
+
+    Keys may be added at the end. They may be deleted from the end, or from some key up to the end:
+    until that is reached, the deleted keys are a gap.
+    """
+
+    def __init__(self, first: int, rows: list[Any]) -> None:
+        self.first = first
+        self.rows = rows
+        self.gap = 0
+        self.gap_end = 0
+
+    @property  # type: ignore[misc]
+    def __class__(self) -> type:
+        return dict
+
+    def _whole(self) -> list[Any]:
+        if self.gap:
+            primitives.refuse_indexed_dict()
+        return self.rows
+
+    def __len__(self) -> int:
+        return len(self.rows) - self.gap
+
+    def __contains__(self, key: object) -> bool:
+        if not isinstance(key, int):
+            return (
+                False if key is None or isinstance(key, str) else primitives.refuse_indexed_dict()
+            )
+        position = key - self.first
+        is_deleted = self.gap and self.gap_end - self.gap <= position < self.gap_end
+        return 0 <= position < len(self.rows) and not is_deleted
+
+    def __getitem__(self, key: int) -> Any:
+        if key not in self:
+            raise KeyError(key)
+        return self.rows[key - self.first]
+
+    def __setitem__(self, key: int, value: Any) -> None:
+        if key in self:
+            self._whole()[key - self.first] = value
+        elif key == self.first + len(self.rows):
+            self._whole().append(value)
+        else:
+            primitives.refuse_indexed_dict()
+
+    def __delitem__(self, key: int) -> None:
+        if key not in self:
+            raise KeyError(key)
+        position = key - self.first
+        if self.gap and position != self.gap_end:
+            primitives.refuse_indexed_dict()
+        if position == len(self.rows) - 1:
+            del self.rows[position - self.gap :]
+            self.gap = self.gap_end = 0
+        else:
+            self.gap += 1
+            self.gap_end = position + 1
+
+    def __iter__(self) -> Iterator[int]:
+        return (key for key, _ in self.items())
+
+    def __eq__(self, other: object) -> bool:
+        return primitives.refuse_indexed_dict()
+
+    def items(self) -> Any:
+        """The pairs of a key and its value."""
+        return [*enumerate(self._whole(), self.first)]
+
+    def keys(self) -> Any:
+        """The keys."""
+        return range(self.first, self.first + len(self._whole()))
+
+    def values(self) -> Any:
+        """The values."""
+        return [*self._whole()]
+
+    def get(self, key: int, default: Any = None) -> Any:  # type: ignore[override]
+        """The value of a key, if it has one."""
+        return default if key not in self else self.rows[key - self.first]
+
+    def pop(self, key: int, *default: Any) -> Any:
+        """Delete a key, and return its value."""
+        if default and key not in self:
+            return default[0]
+        value = self[key]
+        del self[key]
+        return value
+
+    def clear(self) -> None:
+        """Delete all keys."""
+        self._whole().clear()
+
+    def copy(self) -> IndexedDict:
+        """A shallow copy."""
+        return IndexedDict(self.first, [*self._whole()])
+
+    def __getattr__(self, name: str) -> Any:
+        getattr({}, name)
+        return primitives.refuse_indexed_dict()
