@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterator
 from dataclasses import dataclass
-from functools import lru_cache, partial
+from functools import cache, lru_cache, partial
 from typing import Any, Generic, NamedTuple, TypeVar
 
 from model_check.proof.adapter.loading import Subject
@@ -20,7 +20,7 @@ from model_check.proof.adapter.views import ServerView, server_view, with_view_t
 from model_check.proof.interpreter.terms import TRUE, Sym, conjunction, conjuncts, disjunction, ite
 from model_check.proof.symbolic.branches import Snapshot, reading_only
 from model_check.proof.symbolic.descriptions import Compound, Constant, Description, Integer, OneOf
-from model_check.proof.symbolic.execution import RUN, ArbitraryError, Path
+from model_check.proof.symbolic.execution import CHANGE_WHILE_SHOWN, RUN, ArbitraryError, Path
 from model_check.proof.symbolic.formulas import Replacer, unknown, unknowns_in
 from model_check.proof.symbolic.heap import built, described
 
@@ -161,6 +161,22 @@ class Shown(NamedTuple):
         return Shown(with_view_terms(self.view, new), new(self.facts), self.failing)
 
 
+@cache
+def _changes_by_fingerprint(shape: Shape) -> list[Path]:
+    """The paths on which `AdapterServer.fingerprint` changes a server. It is no step of the Raft,
+    so whatever else it does is left to `conform`."""
+
+    def fingerprint() -> None:
+        server = built(shape.description)
+        with reading_only(Snapshot(server).objects):
+            RUN.models.called(server.fingerprint)
+
+    assumptions = dict(RUN.assumptions)
+    paths = _paths(shape.domain, fingerprint, (shape.signature, "fingerprint"))
+    RUN.assumptions = assumptions
+    return [each for each in paths if getattr(each.error, "what", None) == CHANGE_WHILE_SHOWN]
+
+
 def shown(names: ServerNames, node: int, shape: Shape, assumed: Sym) -> Shown:
     """Run `AdapterServer.state` on a shape."""
     ranks = {each: names.rank(each, node) for each in names.nodes}
@@ -170,10 +186,11 @@ def shown(names: ServerNames, node: int, shape: Shape, assumed: Sym) -> Shown:
         with reading_only(Snapshot(server).objects):
             return server_view(RUN.models.called(server.state), ranks)
 
+    changes = _changes_by_fingerprint(shape)
     paths = _paths(assumed, show, (shape.signature, assumed is shape.domain))
     good = [each for each in paths if not each.error]
     view = good[-1].value if good else None
     for path in good[:-1]:
         view = with_view_terms(path.value, partial(ite, conjunction(path.decisions)), view)
     facts = disjunction(conjunction(each.conditions) for each in good)
-    return Shown(view, facts, [each for each in paths if each.error])
+    return Shown(view, facts, [*changes, *(each for each in paths if each.error)])

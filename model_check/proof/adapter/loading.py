@@ -10,13 +10,13 @@ import builtins
 import os
 import sys
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from importlib.util import find_spec
-from types import ModuleType
+from types import FrameType, ModuleType
 from typing import Any
 
 from model_check.proof.symbolic import hooks
-from model_check.proof.symbolic.execution import RUN
+from model_check.proof.symbolic.execution import RUN, Place
 from model_check.proof.symbolic.importing import rewrite_imports, rewritten_code
 
 COVERED_EVENTS = (
@@ -24,6 +24,8 @@ COVERED_EVENTS = (
     *("contact_lost", "quorum_check", "transfer", "transfer_timeout", "request_timeout"),
 )
 """The methods of an adapter that are steps of the proof, besides ``deliver``."""
+_DRAWS = ("Random.random", "Random.getrandbits", "urandom", "getrandom")
+"""The functions in C on which all random numbers of the library rest."""
 _UNCOVERED = {
     "read": "reads",
     "lease_expired": "reads",
@@ -52,6 +54,8 @@ class ServedAdapter:
     settings: Any
     library: Mapping[str, Any]
     """The globals of `raft_ref.adapter`, or of the user's copy of it."""
+    draws: tuple[Place, ...] = ()
+    """The lines that have drawn a random number before that call. It would pass for a constant."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -97,18 +101,26 @@ def served_adapter(arguments: Sequence[str]) -> ServedAdapter:
             RUN.own_files.add(names["__file__"])
             names["serve"] = serve
 
+    def note_draw(_: FrameType, event: str, called: Any) -> None:
+        if event == "c_call" and called.__qualname__ in _DRAWS:
+            place = RUN.place()
+            draws.extend([place] if place and "-packages" not in place[0] else [])
+
+    draws: list[Place] = []
     hooks.LOADED.append(intercept)
     own_input = sys.stdin
     try:
         with open(os.devnull, encoding="utf-8") as sys.stdin:
+            sys.setprofile(note_draw)
             _run_main(arguments)
     except (_Served, SystemExit):
         pass
     finally:
+        sys.setprofile(None)
         sys.stdin = own_input
     if not served:
         raise NotAnAdapterServer("it has ended without calling `raft_ref.adapter.serve`")
-    return served[0]
+    return replace(served[0], draws=tuple(draws))
 
 
 def _run_main(arguments: Sequence[str]) -> None:

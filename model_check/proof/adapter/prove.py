@@ -56,6 +56,10 @@ def prove_sizes(
 
 def _proved(subject: Subject, result: SizeProof) -> SizeProof:
     result = replace(result, uncovered=subject.uncovered, rules=RULES)
+    if draws := subject.adapter.draws:
+        remedy = "Draw it in the server's constructor, where the proof covers every value."
+        refusal = Refusal("a random number that is drawn at import", remedy, code_line(draws[0]))
+        return replace(result, refusals=(refusal,))
     starts = {node: cases.start_paths(subject, node) for node in subject.nodes}
     if failing := [path for paths in starts.values() for path in paths if path.error]:
         return _with_error(result, failing[0])
@@ -132,6 +136,7 @@ def _of_kinds(induction: Induction, failed: Sequence[FailedGoal]) -> Iterator[Re
 
 def _assumptions(subject: Subject) -> Iterator[str]:
     declared = subject.declared
+    yield "Your modules compute the same constants in every process."
     yield from sorted(RUN.assumptions)
     if "restart" not in subject.events:
         yield "No server restarts: the adapter has no `restart`."

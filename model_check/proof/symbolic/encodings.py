@@ -30,7 +30,7 @@ from model_check.proof.symbolic.descriptions import (
     within_description,
 )
 from model_check.proof.symbolic.execution import RUN
-from model_check.proof.symbolic.heap import Describer, Encoding, built
+from model_check.proof.symbolic.heap import Describer, Encoding, built, copy_described
 from model_check.proof.symbolic.objects import Attribute, indexed_dict, is_value_kind
 from model_check.proof.symbolic.sameness import are_same, may_be_same
 from model_check.proof.symbolic.stand_ins import (
@@ -88,6 +88,12 @@ class Encoded(StandIn):
         return bool(built(self.content)) if self.encoding in (BYTES, TEXT, HEX, BASE64) else True
 
     def __eq__(self, other: object) -> bool:
+        if type(other) is str and self.encoding is JSON:
+            try:
+                content = copy_described(json.loads(other))
+            except ValueError:
+                return False
+            return self == Encoded(JSON, content) and RUN.guess()  # the spaces may differ
         if type(other) is Encoded:
             RUN.assumptions["Equal values are encoded as equal texts."] = None
             both = self.description(), other.description()

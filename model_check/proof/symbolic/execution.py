@@ -28,6 +28,7 @@ _T = TypeVar("_T")
 Place: TypeAlias = tuple[str, int]
 """A file, and the number of a line in it."""
 
+CHANGE_WHILE_SHOWN = "a change of the server while it is shown or logged"
 MOST_PATHS = 2_000
 MOST_CHOICES = 300
 MOST_STATEMENTS = 200_000
@@ -137,6 +138,8 @@ class Execution:
         self.written: list[object] = []
         """The shared objects that constructors have changed."""
         self.statements = 0
+        self.effort = 0
+        """The new questions that the solver has had to answer in this call of `paths`."""
         self.forks = 0
         self.questions = 0
         self.thresholds: dict[tuple[int, Sym], Place] = {}
@@ -153,6 +156,7 @@ class Execution:
         """All paths of a function that builds its own objects. It must not be nested."""
         self.assumed = assumed
         self.needed = set()
+        self.effort = 0
         while True:
             self.made = 0
             self.is_on = True
@@ -250,6 +254,7 @@ class Execution:
             return True
         if not self.prover.proves(self.assumed, conditions, goal, rounds=1):
             self._possible.add(question)
+            self.effort += 1
             return True
         self.needed.update(self.prover.known_core(self.assumed, conditions, goal) or ())
         return False
@@ -342,8 +347,8 @@ class Execution:
             )
         if id(thing) in self.read_only:
             self.refuse(
-                "a change of the server while it is shown or logged",
-                "Let `state`, `__repr__` and `__str__` only read.",
+                CHANGE_WHILE_SHOWN,
+                "Let `state`, `fingerprint`, `__repr__` and `__str__` only read.",
             )
         if id(thing) in self.shared:
             if not self.is_starting:

@@ -56,6 +56,8 @@ from model_check.proof.symbolic.loop_heads import (
 
 STRICT_PHASES = 2
 MOST_PHASES = 4
+MOST_EFFORT = 1_000
+"""No further phase begins once the paths of one function have asked the solver so often."""
 _MOST_GUESSES = 8
 _GOES_ON = Constant(None)
 _ITERATION = variable(INDEXES, "iteration")
@@ -66,6 +68,8 @@ def run_loop(iteration: Callable[[Sym], Any], count: Sym | None = None) -> Any:
     called ``count`` times. Return that value; or None, also for `Signal.DONE`."""
     done = ZERO
     for number in range(MOST_PHASES):
+        if RUN.effort > MOST_EFFORT:
+            _refuse_loop()
         snapshot = Snapshot(iteration)
         phase = _Phase(snapshot, iteration, done, count, is_strict=number < STRICT_PHASES)
         outcomes, length = RUN.recorded(phase.summary)

@@ -9,7 +9,8 @@ from __future__ import annotations
 import math
 import numbers
 import operator
-from collections.abc import Callable
+from collections.abc import Callable, Hashable
+from functools import cache
 from typing import Any, NoReturn
 
 from model_check.proof.interpreter.terms import (
@@ -43,14 +44,38 @@ from model_check.proof.symbolic.stand_ins import (
 MOST_VALUES = 12
 """An integer that Python needs as a real one gets a path for each value, if it has so few."""
 
+_BINARY = (*ARITHMETIC, *BITWISE)
+_OVERRIDABLE = (*_BINARY, *(f"r{name}" for name in _BINARY), *ORDERINGS, "eq", "ne", "hash")
+
 
 def number(term: Sym) -> Any:
     """The integer with this term: a real one, or a `Number`."""
     return term.data if term.op == "number" else Number(term)
 
 
+def require_plain_operators(value: object) -> None:
+    """Refuse a number or a string whose class has operators of its own. Python asks such an operand
+    first, but only if the other one is a real number or string."""
+    kind: Hashable = type(value)
+    if kind is not int and kind is not Number and _overrides_operators(kind):
+        RUN.refuse(
+            f"a {type(value).__qualname__}, which has its own operators, beside an unknown",
+            "Use a plain number or string, and a function for the comparison.",
+        )
+
+
+@cache
+def _overrides_operators(kind: Any) -> bool:
+    if not issubclass(kind, int | str | float):
+        return False
+    methods = (getattr(kind, f"__{name}__", None) for name in _OVERRIDABLE)
+    files = (getattr(getattr(each, "__code__", None), "co_filename", None) for each in methods)
+    return any(file in RUN.files for file in files)
+
+
 def term_from(value: Any) -> Sym | None:
     """The term of an integer or a truth value, real or not; None for any other value."""
+    require_plain_operators(value)
     if type(value) is Number:
         return value.term
     if type(value) is Choice:
@@ -296,6 +321,7 @@ class Choice(StandIn):
         return self._equals_constant(other) if is_constant else None
 
     def _equals_constant(self, value: object) -> Sym:
+        require_plain_operators(value)
         is_it = FALSE
         if self.one_of.may_be_text and isinstance(value, str):
             text = str.__str__(value)
