@@ -21,6 +21,8 @@ from model_check.proof.symbolic.formulas import unknowns_in
 from model_check.proof.symbolic.instances import has_quantifier
 from model_check.proof.symbolic.solver import TooLarge
 
+ENOUGH_FAILURES = 24
+"""After so many, the other paths are not checked. A failure costs the solver more than a proof."""
 MOST_REPORTED = 3
 """The most failed goals that get an example."""
 _SUSPECTS = 8
@@ -74,8 +76,11 @@ class Failures:
         self._failing: dict[object, list[tuple[Transition, tuple[Sym, ...]]]] = {}
         """By rule, or by the line of an exception: the paths, each with the failing conditions."""
         self._broken: dict[object, list[str]] = {}
+        self._failures = 0
+        self._checked: list[Transition] = []
         for transition in induction.transitions:
-            self._check(transition)
+            if self._failures < ENOUGH_FAILURES:
+                self._check(transition)
 
     def _holds(
         self, transition: Transition, conditions: tuple[Sym, ...], goal: Sym, key: object
@@ -83,10 +88,13 @@ class Failures:
         """Whether a goal holds on a path. One that has not failed before gets more instances."""
         assumed = self._induction.assumed(transition.case.node, transition.case.shape)
         rounds = ROUNDS if key in self._failing else MOST_ROUNDS
-        return self._induction.prover.proves(assumed, conditions, goal, rounds)
+        holds = self._induction.prover.proves(assumed, conditions, goal, rounds)
+        self._failures += not holds
+        return holds
 
     def _check(self, transition: Transition) -> None:
         self.goals += 1
+        self._checked.append(transition)
         error = transition.path.error
         if error is None:
             for successor in transition.successors:
@@ -145,7 +153,7 @@ class Failures:
             id(each.path): each.path for found in self._failing.values() for each, _ in found
         }
         on_failing = Counter(place for path in failing.values() for place in path.places)
-        on_all = Counter(it for each in self._induction.transitions for it in each.path.places)
+        on_all = Counter(place for each in self._checked for place in each.path.places)
         ranked = sorted(on_failing, key=lambda place: -(on_failing[place] ** 2) / on_all[place])
         return tuple(map(code_line, ranked[:_SUSPECTS]))
 

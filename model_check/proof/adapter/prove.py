@@ -70,9 +70,11 @@ def _proved(subject: Subject, result: SizeProof) -> SizeProof:
         return replace(_with_hints(result, subject), refusals=(refusal_of(refused),))
     failures = Failures(induction)
     replayer = Replayer(induction)
-    replays = [(each, replayer.replay(each)) for each in induction.transitions]
-    differing = [each.path for each, replayed in replays if replayed is Replayed.DIFFERS]
     failed = tuple(failures.failed_goals())
+    # Without a proof, it only matters whether an exception is real.
+    wanted = (each for each in induction.transitions if each.path.error or not failed)
+    replays = [(each, replayer.replay(each)) for each in wanted]
+    differing = [each.path for each, replayed in replays if replayed is Replayed.DIFFERS]
     refusals = [*_of_differences(differing), *_of_kinds(induction, failed)]
     return replace(
         _with_hints(result, subject),
