@@ -109,11 +109,8 @@ def _of_differences(paths: list[Path]) -> Iterator[Refusal]:
     if paths:
         error = next((each.error for each in paths if each.error), None)
         counts = Counter(place for path in paths for place in reversed(path.places))
-        lines = (
-            traceback_of(error)[-1:]
-            if error
-            else [code_line(it) for it, _ in counts.most_common(1)]
-        )
+        lines = [*traceback_of(error)[-1:]] if error else []
+        lines = lines or [code_line(each) for each, _ in counts.most_common(1)]
         yield Refusal(
             "a step that plain Python takes otherwise than the symbolic run",
             "Some operation near this line is not followed correctly. Write it in a plainer way, "

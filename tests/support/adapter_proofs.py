@@ -1,0 +1,36 @@
+"""Proves an adapter for one size, without the search for a run, in a process of its own."""
+
+from __future__ import annotations
+
+import linecache
+import multiprocessing
+
+from model_check.proof.adapter.prove import prove_sizes
+from tests.support.tinyraft import write_tinyraft
+
+
+def _proof(adapter, servers):
+    (proof,) = prove_sizes([adapter], [servers], {})
+    return proof
+
+
+def proof_of(adapter, servers=3):
+    """The `SizeProof` of an adapter's script."""
+    with multiprocessing.get_context("spawn").Pool(1) as pool:
+        return pool.apply(_proof, (str(adapter), servers))
+
+
+def proof_of_tinyraft(folder, changes):
+    """The proof of tinyraft for three servers, after some replacements in it or in its adapter."""
+    write_tinyraft(folder)
+    files = [folder / "tinyraft.py", folder / "adapter.py"]
+    for old, new in changes.items():
+        (file,) = [each for each in files if old in each.read_text()]
+        assert file.read_text().count(old) == 1, old
+        file.write_text(file.read_text().replace(old, new))
+    return proof_of(folder / "adapter.py")
+
+
+def source_of(line):
+    """The text of a `CodeLine`."""
+    return linecache.getline(line.file, line.number)
