@@ -84,6 +84,8 @@ class Field:
     is_of_message: bool = False
     is_route: bool = True
     """Whether it has always named the sender or the receiver of its message."""
+    some_member: object = None
+    """A name of a server that it has held."""
     is_by_server: bool = False
     is_sorted: bool = True
     forms: Rows = NO_ROWS
@@ -276,6 +278,8 @@ class Layout:
         own.holds_only_servers &= None not in nodes and len({*nodes}) == len(nodes)
         own.holds_only_servers &= value.kind in (list, dict, set, frozenset)
         own.holds_only_servers &= all(_is_leaf(each) for each in value.parts)
+        if own.holds_only_servers and members:
+            own.some_member = members[0]
         own.is_by_server |= any(self.names.node_of(each) for each in value.keys[:1])
         own.is_sorted &= own.holds_only_servers and is_list(value) and members == sorted(members)  # type: ignore[type-var]
         is_by_length = is_list(value) and not own.holds_only_servers

@@ -196,11 +196,8 @@ class _Generaliser:
         if isinstance(value, Subset) or (own.role is Role.SUBSET and isinstance(value, Compound)):
             return self._of_subset(value, own, place)
         if isinstance(value, Compound):
-            return (
-                self._of_rows(value, own, place)
-                if own.role is Role.ROWS
-                else self._of_parts(value, place)
-            )
+            generalise = self._of_rows if own.role is Role.ROWS else self._of_parts
+            return generalise(value, own, place)
         return self._of_leaf(value, own, place)
 
     def _of_reference(self, value: Reference, place: _Place) -> Description:
@@ -255,7 +252,7 @@ class _Generaliser:
         assert node is not None
         return self._names.rank(node, self._own)
 
-    def _of_parts(self, value: Compound, place: _Place) -> Compound:
+    def _of_parts(self, value: Compound, _: Field, place: _Place) -> Compound:
         self._known.add((place.name, value.kind if isinstance(value.kind, type) else None))
         parts = map(self._of, value.parts, self._places(value, place))
         return replace(value, parts=tuple(parts))
@@ -292,6 +289,9 @@ class _Generaliser:
             one_of = as_one_of(value)
             assert one_of is not None
             term = one_of.code
+            if any(it not in options and not (is_text and it[0] >= 0) for it in one_of.options):
+                what = f"`{place.name}`, which holds ever new constants"
+                raise Refused(what, "Let it hold only strings, or only numbers.", None)
         shape = OneOf(self._unknown(place, term, " "), options, own.role is Role.TEXT)
         self._domain.append(shape.domain)
         self._leaves.append(Leaf(shape.code, place.rank, place.is_there, options, place.field))
@@ -301,29 +301,30 @@ class _Generaliser:
         keys: list[Hashable] = [*value.keys]
         if isinstance(value, Compound) and value.kind is list:
             keys = [each.value for each in value.parts if isinstance(each, Constant)]
-        given = dict(
-            zip(keys, value.has if isinstance(value, Subset) else [TRUE] * len(keys), strict=True)
-        )
-        seen = (it for each in own.by_owner.values() for members in each for it in members)  # type: ignore[attr-defined]
-        ranked = self._names.spelt_like(keys[0] if keys else next(seen), self._own)
+        are_there = value.has if isinstance(value, Subset) else [TRUE] * len(keys)
+        given = dict(zip(keys, are_there, strict=True))
+        ranked = self._names.spelt_like(keys[0] if keys else own.some_member, self._own)
         if not given.keys() <= {*ranked}:
             raise Refused(f"`{place.name}`, which names servers in two ways", "Use one.", None)
         has = []
         for rank, key in enumerate(ranked):
             has.append(self._unknown(place, given.get(key, FALSE), f" has S{rank}"))
             self._leaves.append(Leaf(has[-1], rank))
-        shape = Subset(
-            value.kind, (*ranked,), (*has,), (), own.is_sorted and value.kind is not dict
-        )
         if value.kind is not dict:
-            return shape
+            return Subset(value.kind, (*ranked,), (*has,), (), own.is_sorted)
         stored = dict(zip(keys, value.parts, strict=True))
+        return self._with_values(Subset(dict, (*ranked,), (*has,)), stored, place)
+
+    def _with_values(
+        self, shape: Subset, stored: dict[Hashable, Description], place: _Place
+    ) -> Subset:
+        """The shape of a dict by server, with an unknown for the value of each key."""
         of_values = self._layout.fields[f"{place.field}[*]"]
         is_number = int in of_values.kinds and of_values.kinds <= {int}
         absent = Integer(ZERO) if is_number else next(iter(of_values.values))
-        shape = replace(shape, parts=tuple(stored.get(key, absent) for key in ranked))
+        shape = replace(shape, parts=tuple(stored.get(key, absent) for key in shape.keys))
         as_unknown = replace(of_values, role=Role.INTEGER if is_number else Role.CHOICE)
-        places = zip(shape.parts, self._places(shape, place), has, strict=True)
+        places = zip(shape.parts, self._places(shape, place), shape.has, strict=True)
         parts = (
             self._of_leaf(part, as_unknown, at._replace(is_there=it)) for part, at, it in places
         )
@@ -349,10 +350,9 @@ class _Generaliser:
         self.binding.update((column.data, ZERO) for column in columns)
         for when, form in rows.cases():
             number = next(it for it, own in enumerate(forms) if merged(POSITION > 0, own, form))
-            pairs = [
-                *_columns_of(forms[number], form),
-                *[(tag, term_of(number))] * (len(forms) > 1),
-            ]
+            pairs = [*_columns_of(forms[number], form)]
+            if len(forms) > 1:
+                pairs.append((tag, term_of(number)))
             for column, term in pairs:
                 self.binding[column.data] = ite(when, term, self.binding[column.data])
         length = self._unknown(place._replace(name=f"len({place.name})"), rows.length)

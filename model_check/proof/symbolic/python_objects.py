@@ -178,7 +178,7 @@ class IndexedDict(Mapping[int, Any]):
         """The values."""
         return [*self._whole()]
 
-    def get(self, key: int, default: Any = None) -> Any:  # type: ignore[override]
+    def get(self, key: int, default: Any = None) -> Any:
         """The value of a key, if it has one."""
         return default if key not in self else self.rows[key - self.first]
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 import math
 import numbers
 import operator
-from collections.abc import Callable, Hashable
+from collections.abc import Callable
 from functools import cache
 from typing import Any, NoReturn
 
@@ -56,7 +56,7 @@ def number(term: Sym) -> Any:
 def require_plain_operators(value: object) -> None:
     """Refuse a number or a string whose class has operators of its own. Python asks such an operand
     first, but only if the other one is a real number or string."""
-    kind: Hashable = type(value)
+    kind: Any = type(value)
     if kind is not int and kind is not Number and _overrides_operators(kind):
         RUN.refuse(
             f"a {type(value).__qualname__}, which has its own operators, beside an unknown",
