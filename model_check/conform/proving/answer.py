@@ -160,7 +160,8 @@ def _checked(outcome: ProofOutcome) -> str:
     name += f", with {adapter.project_file}" if adapter.project_file else ""
     paths = count(sum(proof.paths for proof in outcome.proofs), "path")
     goals = count(sum(proof.goals for proof in outcome.proofs), "goal")
-    return f"{name}: {goals} on {paths} through its code"
+    has_paths = any(proof.paths for proof in outcome.proofs)
+    return f"{name}: {goals} on {paths} through its code" if has_paths else name
 
 
 def _work_sections(outcome: ProofOutcome) -> Iterator[Section]:

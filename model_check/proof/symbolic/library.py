@@ -214,7 +214,18 @@ def models() -> dict[Any, Callable[..., Any]]:
         random.shuffle: own.shuffle,
         logging.LoggerAdapter: lambda logger, *_, **__: logger,
     }
-    pure = ord, chr, hex, bin, pow, bytes, datetime.timedelta
+    pure = (
+        ord,
+        chr,
+        os.path.join,
+        os.path.basename,
+        os.path.dirname,
+        hex,
+        bin,
+        pow,
+        bytes,
+        datetime.timedelta,
+    )
     found |= {each: partial(on_known_values, each) for each in pure}
     return found | built_in_models() | _alike()
 
@@ -235,6 +246,7 @@ def _alike() -> dict[Any, Callable[..., Any]]:
         (texts.show, (*logs, logging.critical, logging.log, warnings.warn)),
         (_nothing, (random.seed, time.sleep, sys.stdout.flush, sys.stderr.flush)),
         (_nothing, (sys.stdout.write, sys.stderr.write)),
+        (own.Event, (threading.Event,)),
         (own.Lock, (threading.Lock, threading.RLock)),
         (own.Queue, (queue.Queue, queue.SimpleQueue)),
         (own.Random, (random.Random, random.SystemRandom)),

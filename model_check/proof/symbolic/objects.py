@@ -20,8 +20,10 @@ from types import (
     CodeType,
     FunctionType,
     MemberDescriptorType,
+    MethodDescriptorType,
     MethodType,
     SimpleNamespace,
+    WrapperDescriptorType,
 )
 from typing import Any, NamedTuple, TypeVar
 
@@ -34,6 +36,9 @@ _DICTS = (dict, defaultdict, Counter, OrderedDict)
 _BUILT_IN_BASES = frozenset({object, tuple, SimpleNamespace, UserDict, *_DICTS})
 _BASE_MODULES = ("abc", "typing", "collections.abc", "contextlib")
 """The modules whose classes add no state, and only call the methods of their subclass."""
+_METHODS_IN_C = (MethodDescriptorType, WrapperDescriptorType)
+_IMMUTABLE = 1 << 8
+"""The flag of a class whose attributes cannot be set."""
 _OWN_PACKAGE = __name__.rpartition(".")[0]
 
 
@@ -78,7 +83,10 @@ def _is_plain_base(kind: type) -> bool:
     file = getattr(sys.modules.get(kind.__module__), "__file__", None)
     is_generated = "__dataclass_fields__" in vars(kind) or "_fields" in vars(kind)
     is_known = file in RUN.files or is_generated or kind.__module__.startswith(_OWN_PACKAGE)
-    return is_known and "__del__" not in vars(kind)
+    # A package may give its own name to a class that is written in C.
+    methods = (each for each in vars(kind).values() if type(each) in _METHODS_IN_C)
+    is_in_c = any(each.__objclass__ is kind for each in methods) or kind.__flags__ & _IMMUTABLE
+    return is_known and not is_in_c and "__del__" not in vars(kind)
 
 
 @once_per_class

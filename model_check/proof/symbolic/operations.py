@@ -14,6 +14,7 @@ from types import FunctionType
 from typing import Any
 
 from model_check.proof.interpreter.terms import disjunction
+from model_check.proof.symbolic.arithmetic import note_threshold
 from model_check.proof.symbolic.encodings import Encoded
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.heap import copy_described, is_constant
@@ -26,7 +27,7 @@ from model_check.proof.symbolic.iteration import (
 from model_check.proof.symbolic.lists import SymbolicList
 from model_check.proof.symbolic.objects import contents, is_transparent, is_value_kind
 from model_check.proof.symbolic.sameness import may_be_same
-from model_check.proof.symbolic.scalars import Choice, Number, decided
+from model_check.proof.symbolic.scalars import Choice, Number, decided, index_term
 from model_check.proof.symbolic.stand_ins import CONTAINERS, StandIn, Unknown, may_raise
 from model_check.proof.symbolic.subsets import SymbolicSubset, real, undecided
 
@@ -58,6 +59,8 @@ def identical(first: Any, second: Any) -> bool:
         return first is second or (may_be and RUN.guess())
     if all(kind in (int, Number) for kind in kinds):
         is_cached = any(type(it) is int and it in _CACHED_INTEGERS for it in (first, second))
+        if not is_cached:
+            note_threshold(index_term(first) - _CACHED_INTEGERS.stop)
         return bool(first == second) and (is_cached or RUN.guess())
     if first is second or first.__class__ is not second.__class__:
         return first is second

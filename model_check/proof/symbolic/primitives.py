@@ -71,6 +71,11 @@ def has_known_length(values: Any) -> bool:
     return bool(values.is_known)
 
 
+def refuse_waiting() -> NoReturn:
+    """Refuse a step that waits for another thread."""
+    RUN.refuse("a wait for another thread", "Let the adapter call only handlers that return.")
+
+
 def refuse_sorting() -> NoReturn:
     """Refuse to sort a list of unknown length that may be out of order."""
     RUN.refuse("sorting a list of unknown length", "Keep the list in its order.")

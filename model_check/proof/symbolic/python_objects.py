@@ -49,6 +49,29 @@ class Lock:
         pass
 
 
+class Event:
+    """`threading.Event`, for which nothing waits."""
+
+    def __init__(self) -> None:
+        self.flag = False
+
+    def set(self) -> None:
+        """Set the flag."""
+        self.flag = True
+
+    def clear(self) -> None:
+        """Clear the flag."""
+        self.flag = False
+
+    def is_set(self) -> bool:
+        """Whether the flag is set."""
+        return self.flag
+
+    def wait(self, *_: object, **__: object) -> None:
+        """Refuse to wait within a step."""
+        primitives.refuse_waiting()
+
+
 class Queue:
     """`queue.Queue` and `SimpleQueue`, without a limit."""
 
