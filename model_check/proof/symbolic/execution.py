@@ -139,7 +139,7 @@ class Execution:
         """The shared objects that constructors have changed."""
         self.statements = 0
         self.effort = 0
-        """The new questions that the solver has had to answer in this call of `paths`."""
+        """The new questions that loops have asked the solver in this call of `paths`."""
         self.forks = 0
         self.questions = 0
         self.thresholds: dict[tuple[int, Sym], Place] = {}
@@ -254,7 +254,7 @@ class Execution:
             return True
         if not self.prover.proves(self.assumed, conditions, goal, rounds=1):
             self._possible.add(question)
-            self.effort += 1
+            self.effort += bool(self.counters)
             return True
         self.needed.update(self.prover.known_core(self.assumed, conditions, goal) or ())
         return False

@@ -31,7 +31,12 @@ def rewritten_code(file: str) -> CodeType:
     with open(file, "rb") as source:
         tree = ast.parse(source.read(), file)
     RUN.files.add(file)
-    return compile(rewritten_module(tree, file), file, "exec", dont_inherit=True)
+    profile = sys.getprofile()  # one that watches the user's import would slow this down fourfold
+    sys.setprofile(None)
+    try:
+        return compile(rewritten_module(tree, file), file, "exec", dont_inherit=True)
+    finally:
+        sys.setprofile(profile)
 
 
 def _is_rewritten(name: str, file: str) -> bool:

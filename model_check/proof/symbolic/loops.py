@@ -56,7 +56,7 @@ from model_check.proof.symbolic.loop_heads import (
 
 STRICT_PHASES = 2
 MOST_PHASES = 4
-MOST_EFFORT = 1_000
+MOST_EFFORT = 600
 """No further phase begins once the paths of one function have asked the solver so often."""
 _MOST_GUESSES = 8
 _GOES_ON = Constant(None)

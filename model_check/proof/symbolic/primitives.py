@@ -71,6 +71,22 @@ def has_known_length(values: Any) -> bool:
     return bool(values.is_known)
 
 
+def keys_left(subset: Any) -> Any:
+    """A new set of the keys of a dict by server; None if they are decided."""
+    own = undecided(subset)
+    return None if own is None else own.converted(set)
+
+
+def most_keys(subset: Any) -> int:
+    """The number of keys that a subset may have."""
+    return len(subset.has)
+
+
+def take_any(subset: Any) -> Any:
+    """`SymbolicSubset.take_any`."""
+    return subset.take_any()
+
+
 def refuse_waiting() -> NoReturn:
     """Refuse a step that waits for another thread."""
     RUN.refuse("a wait for another thread", "Let the adapter call only handlers that return.")

@@ -12,9 +12,17 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
 from model_check.proof.symbolic import primitives
-from model_check.proof.symbolic.python_objects import Count, Event, Lock, Queue, Random, Suppress
+from model_check.proof.symbolic.python_objects import (
+    Count,
+    Event,
+    Lock,
+    Queue,
+    Random,
+    SubsetView,
+    Suppress,
+)
 
-__all__ = ["Count", "Event", "Lock", "Queue", "Random", "Suppress"]
+__all__ = ["Count", "Event", "Lock", "Queue", "Random", "SubsetView", "Suppress"]
 
 _NOTHING: Any = object()
 

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import queue
 import random
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from typing import Any
 
 from model_check.proof.symbolic import primitives
@@ -121,6 +121,40 @@ class Suppress:
 
     def __exit__(self, kind: Any, error: Any, traceback: object) -> bool:
         return error is not None and primitives.is_caught(error, self.kinds)
+
+
+class SubsetView(Collection[Any]):
+    """The values or the items of a dict by server, whose order is not known.
+
+    Each iteration takes any key that is left. Its paths can be merged, whereas deciding the whole
+    order at once would take a path for each permutation of each subset.
+    """
+
+    def __init__(self, subset: Any, *, has_keys: bool) -> None:
+        self.subset = subset
+        self.has_keys = has_keys
+
+    def __len__(self) -> int:
+        return len(self.subset)
+
+    def __contains__(self, value: object) -> bool:
+        return any(each == value for each in self)
+
+    def __iter__(self) -> Iterator[Any]:
+        size = len(self.subset)
+        for key in self._keys():
+            yield (key, self.subset[key]) if self.has_keys else self.subset[key]
+            if len(self.subset) != size:
+                raise RuntimeError("dictionary changed size during iteration")
+
+    def _keys(self) -> Iterator[Any]:
+        left = primitives.keys_left(self.subset)
+        if left is None:
+            yield from self.subset
+            return
+        for _ in range(primitives.most_keys(left)):
+            if left:
+                yield primitives.take_any(left)
 
 
 class IndexedDict(Mapping[int, Any]):

@@ -77,6 +77,16 @@ class SymbolicSubset(SubsetStore, made_as="subset"):
         other.is_sorted = kind not in _SETS and (is_sorted or self.is_sorted)
         return other
 
+    def take_any(self) -> Any:
+        """Remove any one key, and return it. The keys must not be decided."""
+        RUN.path.is_exact = False
+        which = RUN.fresh()
+        keys = [*self.has]
+        options = [self.has[key] & which.equals(number) for number, key in enumerate(keys)]
+        key = keys[RUN.choose(options)]
+        self.has[key] = FALSE
+        return key
+
     def size(self) -> Any:
         """The number of its keys."""
         if self.real is not None:
@@ -130,6 +140,12 @@ class SymbolicSubset(SubsetStore, made_as="subset"):
         """Call a method, without deciding the keys if that is possible."""
         if name in MUTATING_METHODS:
             RUN.require_writable(self)
+        if self.real is None and name in ("values", "items") and not (arguments or keywords):
+            return RUN.models.SubsetView(self, has_keys=name == "items")
+        if self.real is None and name == "setdefault" and len(arguments) == 2:
+            if arguments[0] not in self:
+                self[arguments[0]] = arguments[1]
+            return self[arguments[0]]
         if self.real is None and not keywords and name in ("copy", "clear"):
             if name == "copy":
                 return self.converted(self.kind)
