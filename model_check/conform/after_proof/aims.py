@@ -69,7 +69,9 @@ _FIELDS: Mapping[Quantity, Sequence[str]] = {
 }
 """The fields of an example's state and message that show each quantity."""
 _LIMIT_OF_BATCH = re.compile(r"(?i)batch|window|max_?entries|\[.*:.*\]")
-_LENGTH_OF_COMMAND = re.compile(r"(?i)len\([^)]*(?:command|cmd|data|payload|value)")
+_LENGTH_OF_COMMAND = re.compile(
+    r"(?i)len\([^)]*(?:command|cmd|data|payload|value)|(?:command|cmd)\w*\[[^]]*:"
+)
 
 
 def aim_of(proof: SizeProof, constants: Sequence[CodeConstant], share: float) -> Aim:

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import Any, NamedTuple
 
 from model_check.proof.adapter.loading import Subject
-from model_check.proof.adapter.views import Entries, described_fields, entries_in
+from model_check.proof.adapter.views import Entries, described_fields, entries_in, origin_in
 from model_check.proof.interpreter.terms import Sym
 from model_check.proof.symbolic.descriptions import Compound, Constant, Description, Opaque, Rows
 from model_check.proof.symbolic.execution import RUN
@@ -80,9 +80,10 @@ def _sent(message: Any) -> SentMessage:
     payload = copy_described(message["payload"])
     if isinstance(payload, Opaque) or message.get("late"):
         RUN.refuse(
-            f"the payload of a {kind}",
+            f"the payload of its {kind}",
             "Encode it with `json.dumps`, with `pickle.dumps` and `base64`, or with the `repr` of "
             "dataclasses. The proof does not follow a text that is built in another way.",
+            origin_in(payload),
         )
     fields = described_fields(kind, message["fields"])
     assert isinstance(fields, Compound | Constant)

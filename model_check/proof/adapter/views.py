@@ -17,12 +17,14 @@ from model_check.proof.symbolic.descriptions import (
     Description,
     Integer,
     OneOf,
+    Opaque,
     Rows,
     as_one_of,
     integer_of,
     with_codes,
+    within_description,
 )
-from model_check.proof.symbolic.execution import RUN
+from model_check.proof.symbolic.execution import RUN, Place
 from model_check.proof.symbolic.heap import as_rows, copy_described, items_of
 from model_check.proof.symbolic.lists import SymbolicList
 from model_check.proof.symbolic.scalars import decided
@@ -102,22 +104,29 @@ def with_view_terms(view: Any, new: Callable[..., Sym], *others: Any) -> Any:
     return replace(view, **parts)
 
 
-def _refuse(what: str) -> NoReturn:
+def origin_in(value: Description | None) -> Place | None:
+    """The line that has made the first part of a value whose content is not followed."""
+    parts = within_description(value) if value else ()
+    return next((each.origin for each in parts if isinstance(each, Opaque)), None)
+
+
+def _refuse(what: str, value: Description | None = None) -> NoReturn:
     RUN.refuse(
         f"{what}, as the adapter reports it",
         "Report terms and indexes as integers, and commands as the strings that were proposed. The "
         "proof cannot follow them through texts, or through dicts with ever new keys.",
+        origin_in(value),
     )
 
 
 def _integer(value: Description | None, what: str) -> Sym:
     term = None if value is None else integer_of(value)
-    return _refuse(what) if term is None else term
+    return _refuse(what, value) if term is None else term
 
 
 def _parts(value: Description, what: str) -> dict[Any, Description]:
     if not (isinstance(value, Compound) and value.kind is dict):
-        _refuse(what)
+        _refuse(what, value)
     return dict(zip(value.keys, value.parts, strict=True))
 
 
@@ -135,7 +144,7 @@ def entries_in(value: Any, what: str, *, has_index: bool = False) -> Entries:
             or parts.get("members", Constant(None)) != Constant(None)
             or "count" in parts
         ):
-            _refuse(f"the command of an entry of {what}")
+            _refuse(f"a command in {what}", parts.get("command"))
         term = _integer(parts.get("term"), f"the term of an entry of {what}")
         index = _integer(parts.get("index"), f"the index of {what}") if has_index else ZERO
         own = Entries(rows.length, term, command.code, index)
@@ -178,7 +187,7 @@ def _vote(value: Description, ranks: Mapping[int, int]) -> tuple[Sym, Sym]:
         return TRUE, rank
     one_of = value if isinstance(value, OneOf) else as_one_of(value)
     if one_of is None or one_of.may_be_text:
-        _refuse("`voted_for`")
+        _refuse("`voted_for`", value)
     has_voted = one_of.mapped(lambda option: term_of(option.value is not None), FALSE)
     return has_voted, one_of.mapped(lambda it: term_of(ranks.get(it.value, -1)), _NOBODY)
 

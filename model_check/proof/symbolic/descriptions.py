@@ -83,6 +83,8 @@ class Opaque:
     kind: type | None
     example: Any = field(default=None, compare=False)
     """A value that it has had in a run."""
+    origin: tuple[str, int] | None = field(default=None, compare=False)
+    """The file and the line that have made it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -272,7 +274,7 @@ def _merged_leaves(condition: Sym, first: Description, second: Description) -> D
         if isinstance(vague, Opaque) and isinstance(known, Constant | Integer | Opaque):
             kind = kind_of(known)
             if kind is None or kind in ATOMS:
-                return Opaque(vague.kind if vague.kind is kind else None, vague.example)
+                return replace(vague, kind=vague.kind if vague.kind is kind else None)
     return None
 
 

@@ -220,9 +220,9 @@ class Execution:
         self._search.interruption = self._search.interruption or interruption
         raise self._search.interruption
 
-    def refuse(self, what: str, remedy: str) -> NoReturn:
-        """End the current path, at the innermost line of the user's code."""
-        self.interrupt(Refused(what, remedy, self.place()))
+    def refuse(self, what: str, remedy: str, place: Place | None = None) -> NoReturn:
+        """End the current path; by default, at the innermost line of the user's code."""
+        self.interrupt(Refused(what, remedy, place or self.place()))
 
     def place(self) -> Place | None:
         """The line that the user's code is at, or was at last."""

@@ -182,7 +182,7 @@ class Builder:
             case OneOf():
                 return choice(value)
             case Opaque():
-                self._known[address] = Unknown(value.kind)
+                self._known[address] = Unknown(value.kind, value.origin)
                 return self._known[address]
             case Reference():
                 return self._known[value.address]

@@ -84,7 +84,8 @@ def _refuse_loop() -> NoReturn:
     RUN.refuse(
         "a loop of unknown length whose effect the proof cannot summarise",
         "Such a loop may search, count, append to lists and pop from them. Write other changes of "
-        "a list with slices, outside the loop.",
+        "a list with slices, outside the loop. If it replays a journal, let the adapter's storage "
+        "keep the term, the vote and the log as they are.",
     )
 
 

@@ -13,7 +13,7 @@ from functools import partial
 from typing import Any, ClassVar, NoReturn
 
 from model_check.proof.symbolic.descriptions import Description, Opaque
-from model_check.proof.symbolic.execution import RUN, ArbitraryError
+from model_check.proof.symbolic.execution import RUN, ArbitraryError, Place
 
 ARITHMETIC = ("add", "sub", "mul", "truediv", "floordiv", "mod", "pow")
 BITWISE = ("and", "or", "xor", "lshift", "rshift")
@@ -89,15 +89,17 @@ class Unknown(StandIn):
     holds elsewhere. It must not be changed or called.
     """
 
-    __slots__ = ("kind",)
+    __slots__ = ("kind", "origin")
     kind: type | None
+    origin: Place | None
 
-    def __init__(self, kind: type | None = None) -> None:
+    def __init__(self, kind: type | None = None, origin: Place | None = None) -> None:
         object.__setattr__(self, "kind", kind)
+        object.__setattr__(self, "origin", origin or RUN.place())
 
     def description(self) -> Opaque:
         """An `Opaque` of its kind."""
-        return Opaque(self.kind)
+        return Opaque(self.kind, origin=self.origin)
 
     @property  # type: ignore[misc]
     def __class__(self) -> type:
