@@ -36,12 +36,13 @@ and name it::
 from __future__ import annotations
 
 import os
-import runpy
 import sys
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from functools import cache, wraps
 from importlib import import_module
+from importlib.machinery import ModuleSpec, SourceFileLoader
+from importlib.util import module_from_spec
 from inspect import getmodule, isclass, isfunction, ismodule
 from types import MappingProxyType, ModuleType
 from typing import Any, cast
@@ -53,6 +54,9 @@ from model_check.raft.mutants.mutant import OF_THE_CORE, mutant
 from model_check.raft.system import StepFunction
 from raft_ref import disk, features, figure_2, node, schema
 from spec.rule_forms import CoreFunction
+
+_OF_A_FILE = "<run_path>"
+"""The name of the module that a file is run as."""
 
 
 def _modules(found: list[ModuleType]) -> list[ModuleType]:
@@ -159,9 +163,19 @@ def globals_for(name: str) -> Mapping[str, Any]:
     if os.getcwd() not in sys.path:
         sys.path.append(os.getcwd())
     try:
-        return runpy.run_path(place) if place.endswith(".py") else vars(import_module(place))
+        return vars(_module_of_file(place) if place.endswith(".py") else import_module(place))
     except Exception as error:  # whatever the user's code raises
         raise ValueError(f"{name}: cannot load {place}: {type(error).__name__}: {error}") from None
+
+
+def _module_of_file(path: str) -> ModuleType:
+    """A file, run as a module that has a loader: a traceback asks that for its source."""
+    loader = SourceFileLoader(_OF_A_FILE, path)
+    module = module_from_spec(ModuleSpec(_OF_A_FILE, loader))
+    module.__file__ = path
+    sys.modules[_OF_A_FILE] = module  # where `dataclasses` looks for a class's globals
+    exec(loader.source_to_code(loader.get_data(path), path), vars(module))  # noqa: S102
+    return module
 
 
 @cache

@@ -77,6 +77,12 @@ _NEEDED = {
         "leaders-are-recorded",
         "one-leader-per-term",
     ),
+    "leader-has-what-it-has-requested": (
+        "append-entries-match-leader-log",
+        "leader-logs-are-recorded",
+        "lengths-are-nonnegative",
+        "leaders-are-recorded",
+    ),
     "acknowledgement-is-in-log": (
         "sent-acknowledgements-are-matched",
         "matches-are-in-leader-log",
@@ -167,11 +173,28 @@ def of_unchecked(server: SymbolicServer, event: SymbolicEvent) -> dict[str, Expr
     }
 
 
+def of_answered(server: SymbolicServer, request: Expr) -> dict[str, Expr]:
+    """The fact, by name, about any request that was ever sent, such as the one that a reply
+    answers: the leader of its term has all the indexes that it names."""
+    is_own = And(
+        Equal(kind(request), APPEND_ENTRIES),
+        Equal(message_term(request), server.current_term),
+        Equal(server.role, LEADER),
+    )
+    is_in_log = last_new_index(request) <= server.log.length
+    return {"leader-has-what-it-has-requested": Implies(is_own, is_in_log)}
+
+
 def received_obligations() -> Iterator[Obligation]:
     """The obligations that the facts hold in every state in which the invariants do."""
     invariants = {each.name: each for each in (*INVARIANTS, *CONSEQUENCES)}
     server = PRE.server(SERVER)
-    for name, fact in (of_received(server, EVENT) | of_unchecked(server, EVENT)).items():
-        known = {each: invariants[each].formula(PRE) for each in _NEEDED[name]}
-        for number, goal in enumerate(subgoals(fact)):
-            yield Obligation("lemma", name, "", number, {"delivery": DELIVERY, **known}, goal)
+    groups = (
+        ({"delivery": DELIVERY}, of_received(server, EVENT) | of_unchecked(server, EVENT)),
+        ({"sent": PRE.sent(EVENT.message)}, of_answered(server, EVENT.message)),
+    )
+    for given, facts in groups:
+        for name, fact in facts.items():
+            known = {each: invariants[each].formula(PRE) for each in _NEEDED[name]}
+            for number, goal in enumerate(subgoals(fact)):
+                yield Obligation("lemma", name, "", number, given | known, goal)

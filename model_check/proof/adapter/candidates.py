@@ -13,7 +13,7 @@ from functools import cache, cached_property
 from itertools import combinations, permutations, product
 from typing import NamedTuple
 
-from model_check.proof.adapter.goals import ANY_POSITION, Evidence
+from model_check.proof.adapter.goals import ANY_POSITION, REQUESTED, Evidence
 from model_check.proof.adapter.shapes import Leaf, Shape, Table
 from model_check.proof.adapter.views import ServerView
 from model_check.proof.interpreter.terms import (
@@ -265,6 +265,8 @@ def message_invariant(shape: Shape) -> Invariant:
     tables = [each for each in shape.tables if not _is_of_fields(each.length)]
     chains = [*_of_fields(payload, tables)]
     numbers = [each.term for each in _numbers_in(payload)]
+    if any(each.term.data.name.endswith("['match_index']") for each in shape.leaves):
+        chains += [_at_most(each, Leaf(REQUESTED, None)) for each in _numbers_in(payload)]
     for own in _numbers_in(each for each in shape.leaves if _is_of_fields(each.term)):
         sums = [one + other for one, other in combinations(numbers, 2)]
         shifted = [each + offset for offset in (0, 1, -1) for each in (*numbers, ZERO)]

@@ -43,7 +43,7 @@ from spec.proof.actions.action import READ, SERVER
 from spec.proof.decomposition import step_hypotheses
 from spec.proof.guards import READ_GUARDS
 from spec.proof.logic.formulas import And, Expr, constant, subexpressions
-from spec.proof.received import of_received, of_unchecked
+from spec.proof.received import of_answered, of_received, of_unchecked
 from spec.proof.state import PRE
 from spec.proof.step import ANY_STEP, SymbolicServer
 from spec.proof.vocabulary import ASSUMPTIONS, SCALARS
@@ -54,6 +54,9 @@ APPLY_ORDER = "APPLY-ORDER"
 LEADER = term_of(int(vocabulary.LEADER.head))
 ANY_POSITION = unknown("any position")()
 """A goal about this position of a list is one about all."""
+REQUESTED = unknown("the last index of the request that is answered")()
+"""Evidence that a reply carries: `last_new_index` of an AppendEntries with the reply's term; or 0.
+It bounds the hints by which a follower tells its leader where to go on."""
 
 _GHOSTS = ("discarded-are-kept", "definitions")
 """The hypotheses of a step that only define ghost variables."""
@@ -258,7 +261,28 @@ def facts_of_receipt(size: int, before: ServerView, message: MessageView) -> Sym
     facts = of_received(ANY_STEP.before, ANY_STEP.event)
     facts |= of_unchecked(ANY_STEP.before, ANY_STEP.event)
     is_well_formed = step.extended(sender).of(_HYPOTHESES["MESSAGE-WELL-FORMED"])
-    return conjunction((is_well_formed, *map(step.of, facts.values())))
+    return conjunction(
+        (is_well_formed, *map(step.of, facts.values()), _of_request(size, before, message))
+    )
+
+
+def _of_request(size: int, before: ServerView, reply: MessageView) -> Sym:
+    """What `spec.proof` shows of `REQUESTED`. Only the term and the last index of the request
+    matter, so it is given as one without entries."""
+    if reply.kind != KIND_NUMBERS["AppendEntriesReply"]:
+        return TRUE
+    scalars = ("term", _scalar("term", reply)), ("prev_log_index", REQUESTED)
+    request = MessageView(KIND_NUMBERS["AppendEntries"], ZERO, reply.source, scalars, Entries())
+    step = _translation(StepView(size, "receipt", request, before, before))
+    return conjunction(map(step.of, of_answered(ANY_STEP.before, ANY_STEP.event.message).values()))
+
+
+def requested(received: MessageView | None, sent: MessageView | None) -> Sym:
+    """The term that `REQUESTED` has for a message that a step sends."""
+    if not (received and sent and received.kind == KIND_NUMBERS["AppendEntries"]):
+        return ZERO
+    last = _OF_MESSAGES[vocabulary.last_new_index.name](received)
+    return ite(_scalar("term", received).equals(_scalar("term", sent)), last, ZERO)
 
 
 class StepGoals:

@@ -19,10 +19,12 @@ from model_check.proof.adapter import cases
 from model_check.proof.adapter.abstraction import Abstraction, LayoutChanged
 from model_check.proof.adapter.cases import Arrival, Case, Explored, Shown
 from model_check.proof.adapter.goals import (
+    REQUESTED,
     StepGoals,
     StepView,
     evidence_for,
     facts_of_receipt,
+    requested,
     step_goals,
 )
 from model_check.proof.adapter.invariants import MOST_ROUNDS, ROUNDS, Weakener, binder
@@ -219,10 +221,11 @@ class Induction:
                 self._reach(node, after.shape, after.binding | goals.evidence, assumed, conditions)
                 transition.successors.append(Successor((*conditions, bound(shown.facts)), goals))
         for sent in result.sent:
+            evidence = {REQUESTED.data: requested(transition.message, self._view_of(node, sent))}
             for each, conditions in possible(self.abstraction.of_message(node, sent)):
                 self._arrivals[sent.destination][Arrival(node, sent.kind, each.shape)] = None
                 invariant = self.abstraction.invariant(each.shape)
-                self._weakener.keep(invariant, each.binding, assumed, conditions)
+                self._weakener.keep(invariant, each.binding | evidence, assumed, conditions)
 
     def _goals(self, transition: Transition, before: ServerView, after: ServerView) -> StepGoals:
         result: StepResult = transition.path.value

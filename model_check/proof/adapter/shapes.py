@@ -106,13 +106,6 @@ class Generalised(NamedTuple):
     binding: Binding
 
 
-class _Undecided(Exception):
-    """A field that must be known holds a choice."""
-
-    def __init__(self, choice: OneOf) -> None:
-        self.choice = choice
-
-
 def generalised(layout: Layout, name: str, value: Description, own: int) -> Iterator[Generalised]:
     """The shapes that a value has, each with its condition. ``own`` is the server that holds it.
 
@@ -120,14 +113,15 @@ def generalised(layout: Layout, name: str, value: Description, own: int) -> Iter
         Refused: if two fields share an object, and only one of them is followed.
     """
     generaliser = _Generaliser(layout, value, own)
-    try:
-        yield Generalised(TRUE, generaliser.shape(name), generaliser.binding)
-    except _Undecided as undecided:
-        choice = undecided.choice
-        for code, _ in choice.options:
-            known = with_terms(value, partial(_with_code, choice.code, code))
-            for each in generalised(layout, name, known, own):
-                yield each._replace(when=choice.code.equals(code) & each.when)
+    shape = generaliser.shape(name)
+    choice = generaliser.undecided
+    if choice is None:
+        yield Generalised(TRUE, shape, generaliser.binding)
+        return
+    for code, _ in choice.options:
+        known = with_terms(value, partial(_with_code, choice.code, code))
+        for each in generalised(layout, name, known, own):
+            yield each._replace(when=choice.code.equals(code) & each.when)
 
 
 def _with_code(undecided: Sym, code: int, term: Sym) -> Sym:
@@ -154,6 +148,8 @@ class _Generaliser:
         self._root = root
         self._own = own
         self.binding: Binding = {}
+        self.undecided: OneOf | None = None
+        """A choice in a field that must be known. If there is one, the shape is of no use."""
         self._leaves: list[Leaf] = []
         self._tables: list[Table] = []
         self._domain: list[Sym] = []
@@ -269,7 +265,7 @@ class _Generaliser:
         if one_of and own.role in (Role.SERVER, Role.CHOICE, Role.TEXT):
             return self._of_choice(value, own, place)
         if isinstance(value, OneOf):
-            raise _Undecided(value)
+            self.undecided = self.undecided or value
         if own.variety > 1 or not (own.is_route or place.field.startswith("self")):
             self._known.add((place.name, value))
         return value
