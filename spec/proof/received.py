@@ -83,6 +83,17 @@ _NEEDED = {
         "lengths-are-nonnegative",
         "leaders-are-recorded",
     ),
+    "known-indexes-are-committed": (
+        "commit-index-is-known",
+        "bases-are-known",
+        "known-index-is-committed",
+    ),
+    "leader-has-committed-indexes": (
+        "committed-is-on-majority",
+        "later-leaders-have-committed-entries",
+        "leader-logs-are-recorded",
+        "leaders-are-recorded",
+    ),
     "acknowledgement-is-in-log": (
         "sent-acknowledgements-are-matched",
         "matches-are-in-leader-log",
@@ -185,6 +196,28 @@ def of_answered(server: SymbolicServer, request: Expr) -> dict[str, Expr]:
     return {"leader-has-what-it-has-requested": Implies(is_own, is_in_log)}
 
 
+def _of_committed(server: SymbolicServer) -> dict[str, Expr]:
+    """The facts by which `of_answered` also holds of the commit index and the base that a follower
+    had when it answered. They were committed in some term up to its own; what is committed in a
+    term only grows; and the leaders of that term and of later ones have it."""
+    in_term = PRE.commit_term(SERVER)
+    indexes = server.commit_index, server.log.base
+
+    def is_committed(index: Expr) -> Expr:
+        is_earlier = in_term <= server.current_term
+        return Or(index <= 0, And(index <= PRE.committed_index(in_term), is_earlier))
+
+    def is_in_log(term: Expr) -> Expr:
+        index = PRE.committed_index(term)
+        is_later_leader = And(Equal(server.role, LEADER), term <= server.current_term)
+        return Implies(is_later_leader, Or(index <= 0, index <= server.log.length))
+
+    return {
+        "known-indexes-are-committed": And(*map(is_committed, indexes)),
+        "leader-has-committed-indexes": ForAll(("Int",), is_in_log),
+    }
+
+
 def received_obligations() -> Iterator[Obligation]:
     """The obligations that the facts hold in every state in which the invariants do."""
     invariants = {each.name: each for each in (*INVARIANTS, *CONSEQUENCES)}
@@ -192,6 +225,7 @@ def received_obligations() -> Iterator[Obligation]:
     groups = (
         ({"delivery": DELIVERY}, of_received(server, EVENT) | of_unchecked(server, EVENT)),
         ({"sent": PRE.sent(EVENT.message)}, of_answered(server, EVENT.message)),
+        ({}, _of_committed(server)),
     )
     for given, facts in groups:
         for name, fact in facts.items():

@@ -39,7 +39,8 @@ from spec.proof import on_apply
 from spec.proof.extended.guards import STEP_CONDITIONS
 from spec.proof.extended.obligations import ExtendedTheory
 from spec.proof.logic.smtlib import is_alpha_equivalent
-from spec.proof.received import received_obligations
+from spec.proof.received import of_received, received_obligations
+from spec.proof.step import ANY_STEP
 from tests.support.core_proofs import CORE, reported
 from tests.support.proof_subjects import CHAIN, CHANGES, EVERY_FEATURE, HEAD, subject_of
 from tests.support.sizes import sized
@@ -72,7 +73,8 @@ def test_the_facts_about_received_messages_rest_on_invariants_of_the_extended_pr
         each for each in ExtendedTheory(actions=()).obligations() if each.kind == "property"
     )
     known = next(of_states).hypotheses
-    for obligation in received_obligations():
+    of_the_core = of_received(ANY_STEP.before, ANY_STEP.event)
+    for obligation in (each for each in received_obligations() if each.about in of_the_core):
         for name, formula in obligation.hypotheses.items():
             assert name == "delivery" or is_alpha_equivalent(formula, known[name]), name
 

@@ -101,7 +101,7 @@ def test_the_report_has_each_case(capsys):
     )
     core, of_figure_2 = reported(capsys)["core"], f"{VOTE}, by figure_2.step"
     assert [each["name"] for each in core["cases"]] == ["the initial state", VOTE, of_figure_2]
-    assert (core["features"], len(core["received"])) == ([], 18)
+    assert (core["features"], len(core["received"])) == ([], 2 * len([*received_obligations()]))
     assert "raft_ref.election.is_up_to_date" in core["functions"]
 
 

@@ -8,7 +8,7 @@ import re
 import pytest
 from jsonschema import Draft202012Validator
 
-from model_check.bench import wires as bench
+from model_check.bench import installations
 from model_check.bench.installations import TimedProcess
 from model_check.cli.main import run
 from model_check.support.stop_reason import StopReason
@@ -289,7 +289,7 @@ def test_the_benchmark_checks_wires_that_conform(monkeypatch, capsys):
         code = run(words[-2:])
         return TimedProcess(code, f"{capsys.readouterr().out}2048\n".encode(), "", 1, 0.5)
 
-    monkeypatch.setattr(bench, "timed", in_process)
+    monkeypatch.setattr(installations, "timed", in_process)
     assert run(["bench", "wire", "--lines", "2000", "--json", "-"]) == 0
     report = json.loads(capsys.readouterr().out)
     Draft202012Validator(formats.schema("bench_wire_report")).validate(report)

@@ -54,7 +54,7 @@ class Abstraction:
         self._shown: Explored[tuple[int, Shape], Shown] = Explored()
         self._unique: dict[Shape, Shape] = {}
         self._general: dict[tuple[int, str, Description], list[Generalised]] = {}
-        found = list(samples(subject, initial))
+        found = list(samples(subject))
         self._conversions = Conversions((each.result.server for each in found), len(initial))
         self._samples = [
             each._replace(result=replace(each.result, server=self._convert(each.result.server)))

@@ -13,7 +13,7 @@ from functools import cache, cached_property
 from itertools import combinations, permutations, product
 from typing import NamedTuple
 
-from model_check.proof.adapter.goals import ANY_POSITION, REQUESTED, Evidence
+from model_check.proof.adapter.goals import ANY_POSITION, IS_CURRENT, REQUESTED, Evidence
 from model_check.proof.adapter.shapes import Leaf, Shape, Table
 from model_check.proof.adapter.views import ServerView
 from model_check.proof.interpreter.terms import (
@@ -23,6 +23,8 @@ from model_check.proof.interpreter.terms import (
     SymFunction,
     conjunction,
     indicator,
+    ite,
+    maximum,
     weighted_sum,
 )
 from model_check.proof.symbolic.formulas import POSITION, always, at, unknowns_in, within
@@ -41,6 +43,8 @@ class Candidate(NamedTuple):
     """Whether paths are explored under it: it is about the user's fields, and not a list."""
     defines: tuple[SymFunction, Sym] | None = None
     """A field of a message by the names of Figure 2, and the part of the payload that it equals."""
+    counts: tuple[SymFunction, Sym] | None = None
+    """A column that holds the index of each entry, and that index."""
 
     @property
     def anywhere(self) -> Sym:
@@ -75,7 +79,7 @@ class Invariant:
         chains = (chain[1:] if chain[0] in broken else chain for chain in self._chains)
         self._chains = [chain for chain in chains if chain]
         self.version += 1
-        for name in ("candidates", "formula", "basics", "definitions"):
+        for name in ("candidates", "formula", "basics", "definitions", "columns"):
             vars(self).pop(name, None)
 
     @cached_property
@@ -100,6 +104,11 @@ class Invariant:
     def definitions(self) -> dict[SymFunction, Sym]:
         """By each field of a message that is a copy of a part of its payload: that part."""
         return dict(reversed([each.defines for each in self.candidates if each.defines]))
+
+    @cached_property
+    def columns(self) -> dict[SymFunction, Sym]:
+        """By each column that holds the index of each entry: that index."""
+        return dict(reversed([each.counts for each in self.candidates if each.counts]))
 
 
 def _are_related(one: Leaf, other: Leaf) -> bool:
@@ -157,6 +166,14 @@ def _of_table(table: Table, numbers: Sequence[Sym]) -> Iterator[Chain]:
         """A list may begin with a dummy."""
         return each(formula, (POSITION > 0).implies(formula))
 
+    def counting(column: Sym, index: Sym) -> Chain:
+        """An entry may hold its own index."""
+        whole, rest = after_first(column.equals(index))
+        return [
+            whole._replace(counts=(column.data, index)),
+            rest._replace(counts=(column.data, ite(POSITION > 0, index, at(column, ZERO)))),
+        ]
+
     others = [it for it in numbers if it is not table.length]
     for column in table.numbers:
         yield after_first(column >= 1)
@@ -168,7 +185,7 @@ def _of_table(table: Table, numbers: Sequence[Sym]) -> Iterator[Chain]:
             yield each(column <= other)
             yield after_first(other <= column)
         for other in (ZERO, *others):
-            yield from (after_first(column.equals(other + POSITION + it)) for it in (0, 1))
+            yield from (counting(column, other + POSITION + it) for it in (0, 1))
     for column, codes in table.choices:
         for code in codes:
             yield after_first(~column.equals(code))
@@ -258,6 +275,16 @@ def _is_of_fields(term: Sym) -> bool:
     return _OF_FIELDS in term.data.name
 
 
+def _of_reply(numbers: Sequence[Leaf]) -> Iterator[Chain]:
+    """A reply to a request of its own term names only indexes that the leader has. The reply to an
+    older one may name any, but then its receiver must be able to tell that."""
+    for own in numbers:
+        yield _at_most(own, Leaf(REQUESTED, None))
+        yield _at_most(own, Leaf(REQUESTED, None, IS_CURRENT))
+    for one, other in permutations(numbers, 2):
+        yield _at_most(one, other._replace(is_there=~IS_CURRENT))
+
+
 def message_invariant(shape: Shape) -> Invariant:
     """All candidates for a message. Its fields by the names of Figure 2 are mostly copies of parts
     of its payload, and the rules say the rest about them."""
@@ -266,11 +293,12 @@ def message_invariant(shape: Shape) -> Invariant:
     chains = [*_of_fields(payload, tables)]
     numbers = [each.term for each in _numbers_in(payload)]
     if any(each.term.data.name.endswith("['match_index']") for each in shape.leaves):
-        chains += [_at_most(each, Leaf(REQUESTED, None)) for each in _numbers_in(payload)]
+        chains += _of_reply(_numbers_in(payload))
     for own in _numbers_in(each for each in shape.leaves if _is_of_fields(each.term)):
         sums = [one + other for one, other in combinations(numbers, 2)]
         shifted = [each + offset for offset in (0, 1, -1) for each in (*numbers, ZERO)]
-        for term in (*shifted, *sums):
+        # A Raft may have -1 for a term or an index that Figure 2 gives as 0.
+        for term in (*shifted, *sums, *(maximum(each, ZERO) for each in numbers)):
             is_copy = Candidate(own.term.equals(term), defines=(own.term.data, term))
             chains.append([is_copy])
         for other in _numbers_in(payload):

@@ -15,14 +15,21 @@ from typing import Any, Generic, NamedTuple, TypeVar
 from model_check.proof.adapter.loading import Subject
 from model_check.proof.adapter.names import ServerNames
 from model_check.proof.adapter.shapes import Shape
-from model_check.proof.adapter.steps import take_step
+from model_check.proof.adapter.steps import started, take_step
 from model_check.proof.adapter.views import ServerView, server_view, with_view_terms
 from model_check.proof.interpreter.terms import TRUE, Sym, conjunction, conjuncts, disjunction, ite
 from model_check.proof.symbolic.branches import Snapshot, reading_only
-from model_check.proof.symbolic.descriptions import Compound, Constant, Description, Integer, OneOf
+from model_check.proof.symbolic.descriptions import (
+    Compound,
+    Constant,
+    Description,
+    Integer,
+    OneOf,
+    with_terms,
+)
 from model_check.proof.symbolic.execution import CHANGE_WHILE_SHOWN, RUN, ArbitraryError, Path
 from model_check.proof.symbolic.formulas import Replacer, unknown, unknowns_in
-from model_check.proof.symbolic.heap import built, described
+from model_check.proof.symbolic.heap import built
 
 _Key = TypeVar("_Key")
 _Result = TypeVar("_Result")
@@ -92,27 +99,18 @@ def _paths(assumed: Sym, function: Callable[[], object], scope: Hashable) -> lis
 
 def start_paths(subject: Subject, node: int) -> list[Path]:
     """The paths of making a server. The value of each is the description of that server."""
-
-    def start() -> Description:
-        RUN.is_starting = True
-        try:
-            server = subject.start(node)
-        finally:
-            RUN.is_starting = False
-        RUN.share(RUN.written)
-        if "election_timer" in subject.declared["reports"]:
-            RUN.models.called(server.election_timer_was_reset)
-        return described(server)
-
-    return _paths(TRUE, start, None)
+    return _paths(TRUE, partial(started, subject, node), None)
 
 
-def step_paths(subject: Subject, case: Case, assumed: Sym) -> list[Path]:
-    """The paths of a case. The value of each is a `StepResult`."""
+def step_paths(subject: Subject, case: Case, defined: Replacer, assumed: Sym) -> list[Path]:
+    """The paths of a case. The value of each is a `StepResult`. ``defined`` puts terms in place of
+    the unknowns that the invariants define, which spares the loops a quantifier."""
+    state, *arguments = (
+        with_terms(it, defined) for it in (case.shape.description, *case.arguments)
+    )
 
     def step() -> Any:
-        server = built(case.shape.description)
-        return take_step(subject, server, case.event, *map(built, case.arguments))
+        return take_step(subject, built(state), case.event, *map(built, arguments))
 
     return _paths(
         assumed, step, (case.shape.signature, case.arrival and case.arrival.shape.signature)

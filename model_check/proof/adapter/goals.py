@@ -54,9 +54,11 @@ APPLY_ORDER = "APPLY-ORDER"
 LEADER = term_of(int(vocabulary.LEADER.head))
 ANY_POSITION = unknown("any position")()
 """A goal about this position of a list is one about all."""
-REQUESTED = unknown("the last index of the request that is answered")()
-"""Evidence that a reply carries: `last_new_index` of an AppendEntries with the reply's term; or 0.
-It bounds the hints by which a follower tells its leader where to go on."""
+REQUESTED = unknown("the last index that the leader is known to have")()
+"""Evidence that a reply carries: an index that the leader of the reply's term has, since it has
+sent it or the follower knows it to be committed; or 0. It bounds the hints by which a follower
+tells its leader where to go on."""
+IS_CURRENT = unknown("the reply has the term of its request", 0, True)()
 
 _GHOSTS = ("discarded-are-kept", "definitions")
 """The hypotheses of a step that only define ghost variables."""
@@ -277,12 +279,17 @@ def _of_request(size: int, before: ServerView, reply: MessageView) -> Sym:
     return conjunction(map(step.of, of_answered(ANY_STEP.before, ANY_STEP.event.message).values()))
 
 
-def requested(received: MessageView | None, sent: MessageView | None) -> Sym:
-    """The term that `REQUESTED` has for a message that a step sends."""
-    if not (received and sent and received.kind == KIND_NUMBERS["AppendEntries"]):
-        return ZERO
+def evidence_of_reply(
+    before: ServerView | None, received: MessageView | None, sent: MessageView | None
+) -> dict[SymFunction, Sym]:
+    """The terms of `REQUESTED` and `IS_CURRENT` for a message that a step sends."""
+    if not (before and sent and received and received.kind == KIND_NUMBERS["AppendEntries"]):
+        return {REQUESTED.data: ZERO, IS_CURRENT.data: FALSE}
+    term = _scalar("term", received)
+    is_current = term.equals(_scalar("term", sent)) & (before.term <= term)
     last = _OF_MESSAGES[vocabulary.last_new_index.name](received)
-    return ite(_scalar("term", received).equals(_scalar("term", sent)), last, ZERO)
+    known = maximum(last, maximum(before.commit, before.base))
+    return {REQUESTED.data: ite(is_current, known, ZERO), IS_CURRENT.data: is_current}
 
 
 class StepGoals:

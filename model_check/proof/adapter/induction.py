@@ -10,7 +10,7 @@ that its sender sends. Besides, it has the facts that `spec.proof.received` prov
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Hashable, Mapping
 from dataclasses import dataclass, field
 from functools import partial
 from typing import cast
@@ -19,12 +19,11 @@ from model_check.proof.adapter import cases
 from model_check.proof.adapter.abstraction import Abstraction, LayoutChanged
 from model_check.proof.adapter.cases import Arrival, Case, Explored, Shown
 from model_check.proof.adapter.goals import (
-    REQUESTED,
     StepGoals,
     StepView,
     evidence_for,
+    evidence_of_reply,
     facts_of_receipt,
-    requested,
     step_goals,
 )
 from model_check.proof.adapter.invariants import MOST_ROUNDS, ROUNDS, Weakener, binder
@@ -83,7 +82,7 @@ class Induction:
         self._weakener = Weakener(self.prover)
         self._size = len(subject.nodes)
         self._initial_evidence = evidence_for(self._size).initial
-        self._paths: Explored[Case, list[Path]] = Explored()
+        self._paths: Explored[Hashable, list[Path]] = Explored()
         self._possible: dict[int, Path] = {}
         """By id, the paths that were found possible. They stay so, as invariants get weaker."""
         self.shapes: dict[int, dict[Shape, None]] = {}
@@ -159,14 +158,10 @@ class Induction:
                 self.transitions.append(Transition(Case(node, shape, "state"), path, conditions))
 
     def _take_case(self, case: Case) -> None:
-        invariant = self.abstraction.invariant
-        basics = [case.shape.domain, invariant(case.shape, case.node).basics, case.domain]
-        basics += [invariant(case.arrival.shape).basics] if case.arrival else []
-        paths = self._paths.result(case, (*basics,), partial(cases.step_paths, self.subject, case))
         assumed = self.assumed(case.node, case.shape)
         before = self.shown_before(case)
         message, of_event = self._received(case, before.view)
-        for path in paths:
+        for path in self._paths_of(case):
             conditions = (*of_event, before.facts, *path.conditions)
             # Whether a path is possible matters only if it fails, or leads to something new.
             is_usual = not path.error and self.abstraction.has_seen(case.node, path.value)
@@ -178,6 +173,14 @@ class Induction:
                 self.transitions.append(transition)
                 if not path.error:
                     self._follow(transition, assumed, before.view)
+
+    def _paths_of(self, case: Case) -> list[Path]:
+        own = [self.abstraction.invariant(case.shape, case.node)]
+        own += [self.abstraction.invariant(case.arrival.shape)] if case.arrival else []
+        columns = {name: it for each in own for name, it in each.columns.items()}
+        explore = partial(cases.step_paths, self.subject, case, binder(columns))
+        basics = case.shape.domain, case.domain, *(each.basics for each in own)
+        return self._paths.result((case, frozenset(columns.items())), basics, explore)
 
     def _stop_if_refused(self, path: Path, assumed: Sym, conditions: tuple[Sym, ...]) -> None:
         """End the search at a refusal that can be reached. No weaker invariant would exclude it."""
@@ -221,7 +224,7 @@ class Induction:
                 self._reach(node, after.shape, after.binding | goals.evidence, assumed, conditions)
                 transition.successors.append(Successor((*conditions, bound(shown.facts)), goals))
         for sent in result.sent:
-            evidence = {REQUESTED.data: requested(transition.message, self._view_of(node, sent))}
+            evidence = evidence_of_reply(before, transition.message, self._view_of(node, sent))
             for each, conditions in possible(self.abstraction.of_message(node, sent)):
                 self._arrivals[sent.destination][Arrival(node, sent.kind, each.shape)] = None
                 invariant = self.abstraction.invariant(each.shape)

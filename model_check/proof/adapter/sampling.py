@@ -7,12 +7,13 @@ They run the rewritten code on known values. Nothing is proved or reported by th
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
+from functools import partial
 from itertools import count
 from random import Random
 from typing import Any, NamedTuple
 
 from model_check.proof.adapter.loading import Subject
-from model_check.proof.adapter.steps import SentMessage, StepResult, take_step
+from model_check.proof.adapter.steps import SentMessage, StepResult, started, take_step
 from model_check.proof.interpreter.terms import TRUE
 from model_check.proof.symbolic.descriptions import Description
 from model_check.proof.symbolic.execution import RUN
@@ -30,12 +31,15 @@ class Sample(NamedTuple):
     result: StepResult
 
 
-def samples(subject: Subject, initial: Mapping[int, Description]) -> Iterator[Sample]:
+def samples(subject: Subject) -> Iterator[Sample]:
     """The steps of some runs. A run ends early at an exception or a refusal."""
     for seed in range(RUNS):
         RUN.chance = Random(seed)  # noqa: S311 - no secret
         try:
-            yield from _RandomRun(subject, initial, RUN.chance).steps()
+            starts = {it: RUN.paths(TRUE, partial(started, subject, it))[0] for it in subject.nodes}
+            if not any(each.error for each in starts.values()):
+                initial = {node: path.value for node, path in starts.items()}
+                yield from _RandomRun(subject, initial, RUN.chance).steps()
         finally:
             RUN.chance = None
             RUN.sampled_texts.clear()

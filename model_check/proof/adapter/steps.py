@@ -50,6 +50,19 @@ def reported(messages: Any, outputs: dict[str, Any]) -> tuple[Any, ...]:
     return messages, outputs.get("applied"), outputs.get("restored")
 
 
+def started(subject: Subject, node: int) -> Description:
+    """Make a server on the current path, and return its description."""
+    RUN.is_starting = True
+    try:
+        server = subject.start(node)
+    finally:
+        RUN.is_starting = False
+    RUN.share(RUN.written)
+    if "election_timer" in subject.declared["reports"]:
+        RUN.models.called(server.election_timer_was_reset)
+    return described(server)
+
+
 def take_step(subject: Subject, server: Any, event: str, *arguments: object) -> StepResult:
     """Take a step on the current path."""
     messages, outputs = outputs_of(subject, server, event, *arguments)

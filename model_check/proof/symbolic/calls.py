@@ -26,7 +26,7 @@ from types import (
     ModuleType,
     WrapperDescriptorType,
 )
-from typing import Any, NoReturn, get_origin
+from typing import Any, NewType, NoReturn, get_origin, is_typeddict
 
 from model_check.proof.symbolic import library, texts
 from model_check.proof.symbolic.classes import is_generated, is_rewritten, prepare_class
@@ -128,6 +128,8 @@ def _of_library(function: Any) -> Any:
         return function
     if isinstance(function, GenericAlias) or isinstance(get_origin(function), type):
         return callee(get_origin(function))
+    if isinstance(function, NewType):
+        return function
     if isinstance(function, type):
         return _of_class(function)
     if isinstance(function, operator.attrgetter | operator.itemgetter):
@@ -270,6 +272,8 @@ def _of_class(kind: type) -> Any:
         return lambda value: kind(_member_value(kind, value))
     if issubclass(kind, BaseException):
         return kind
+    if is_typeddict(kind):
+        return callee(dict)
     maker: object = type(kind).__call__
     is_made_plainly = maker is type.__call__ or is_rewritten(maker)
     if not (is_transparent(kind) and is_made_plainly):

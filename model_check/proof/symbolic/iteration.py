@@ -32,6 +32,8 @@ PRODUCER = "__producer__"
 """The name of the function in a rewritten generator that passes its elements to a body."""
 LONGEST_UNROLLED = 9
 """A known range that is longer is summarised too, since each iteration may add paths."""
+MOST_UNDETERMINED = 2
+"""A ``while`` loop is summarised after more iterations than this have had several paths."""
 
 _IN_ORDER = frozenset(range(8))
 """A set of such numbers has them in ascending order."""
@@ -274,16 +276,21 @@ def repeat(test: Callable[[], object] | None, body: Callable[[], Any]) -> Any:
     """Run a ``while`` loop, and return the result by which its body has ended it, or None.
 
     Iterations are run one by one as long as the inputs do not matter for the test; or, in a loop
-    without a test, for the body."""
+    without a test, for the body. If they matter only for the body, a few iterations are."""
 
     def iteration(_: object = None) -> Any:
         return body() if test is None or test() else Signal.DONE
 
     loop = _KnownLoop(iteration)
     probe = iteration if test is None else lambda: bool(test())
-    while RUN.chance or not RUN.recorded(lambda: _asks(probe)):
+    undetermined = 0
+    while RUN.chance or not (
+        undetermined > MOST_UNDETERMINED or RUN.recorded(lambda: _asks(probe))
+    ):
+        decisions = len(RUN.path.decisions)
         if (signal := loop.iterate(None)) is not None:
             return None if signal is Signal.DONE else signal
+        undetermined += len(RUN.path.decisions) > decisions
     return run_loop(iteration)
 
 

@@ -21,6 +21,7 @@ from model_check.proof.symbolic.scalars import Choice, Number
 from model_check.proof.symbolic.stand_ins import StandIn, Store, SubsetStore, Unknown
 
 _SHOWING = ("__format__", "__str__", "__repr__")
+_AGAIN = object()
 
 
 def _own_method(value: object, names: tuple[str, ...] = _SHOWING) -> str | None:
@@ -38,11 +39,11 @@ def _is_of_object(value: object, name: str) -> bool:
 
 
 def _shown_within(value: Any, seen: dict[int, object]) -> Iterator[Any]:
-    """A value, and all that its `repr` shows. An object that is met again is given as `Unknown`."""
+    """A value, and all that its `repr` shows. An object that is met again is given as `_AGAIN`."""
     if type(value) in ATOMS or type(value) is Rows:
         return
     if id(value) in seen:
-        yield Unknown()
+        yield _AGAIN
         return
     yield value
     is_leaf = issubclass(type(value), StandIn) and not issubclass(type(value), Store)
@@ -136,11 +137,11 @@ def representation(value: Any) -> Any:
     """`repr`. That of plain data can be evaluated again."""
     if _own_method(value, ("__repr__",)):
         return _call_own(value, "__repr__")
-    if type(value) in ATOMS or type(value) is Choice:
+    if type(value) in ATOMS or type(value) in (Choice, Unknown):
         return text_from(repr, value)
     parts = list(_shown_within(value, {}))
     is_data = all(
-        issubclass(type(each), SubsetStore | Choice | Number | Encoded)
+        issubclass(type(each), SubsetStore | Choice | Number | Encoded | Unknown)
         or (contents(each) is not None and not callable(each) and _is_shown_by_parts(each))
         for each in parts
     )
