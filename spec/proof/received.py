@@ -222,7 +222,7 @@ def received_obligations() -> Iterator[Obligation]:
     """The obligations that the facts hold in every state in which the invariants do."""
     invariants = {each.name: each for each in (*INVARIANTS, *CONSEQUENCES)}
     server = PRE.server(SERVER)
-    groups = (
+    groups: tuple[tuple[dict[str, Expr], dict[str, Expr]], ...] = (
         ({"delivery": DELIVERY}, of_received(server, EVENT) | of_unchecked(server, EVENT)),
         ({"sent": PRE.sent(EVENT.message)}, of_answered(server, EVENT.message)),
         ({}, _of_committed(server)),

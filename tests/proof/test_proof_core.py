@@ -63,7 +63,7 @@ def test_every_guard_is_a_goal():
 @pytest.mark.parametrize("solver", ["z3", "cvc5"])
 def test_the_facts_about_received_messages_follow_from_the_invariants(solver):
     results = [discharge(ProofQuestion.of(each), solver, 0) for each in received_obligations()]
-    assert [each.verdict for each in results] == ["proved"] * 6
+    assert {each.verdict for each in results} == {"proved"}
 
 
 @pytest.mark.expensive

@@ -105,16 +105,14 @@ def start_paths(subject: Subject, node: int) -> list[Path]:
 def step_paths(subject: Subject, case: Case, defined: Replacer, assumed: Sym) -> list[Path]:
     """The paths of a case. The value of each is a `StepResult`. ``defined`` puts terms in place of
     the unknowns that the invariants define, which spares the loops a quantifier."""
-    state, *arguments = (
-        with_terms(it, defined) for it in (case.shape.description, *case.arguments)
-    )
+    state = with_terms(case.shape.description, defined)
+    arguments = [with_terms(each, defined) for each in case.arguments]
+    scope = case.shape.signature, case.arrival and case.arrival.shape.signature
 
     def step() -> Any:
         return take_step(subject, built(state), case.event, *map(built, arguments))
 
-    return _paths(
-        assumed, step, (case.shape.signature, case.arrival and case.arrival.shape.signature)
-    )
+    return _paths(assumed, step, scope)
 
 
 class Explored(Generic[_Key, _Result]):

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
+from functools import partial
 from inspect import GEN_CREATED, getgeneratorstate
 from types import FunctionType, GeneratorType
 from typing import Any, TypeAlias
@@ -284,9 +285,8 @@ def repeat(test: Callable[[], object] | None, body: Callable[[], Any]) -> Any:
     loop = _KnownLoop(iteration)
     probe = iteration if test is None else lambda: bool(test())
     undetermined = 0
-    while RUN.chance or not (
-        undetermined > MOST_UNDETERMINED or RUN.recorded(lambda: _asks(probe))
-    ):
+    asks = partial(_asks, probe)
+    while RUN.chance or (undetermined <= MOST_UNDETERMINED and not RUN.recorded(asks)):
         decisions = len(RUN.path.decisions)
         if (signal := loop.iterate(None)) is not None:
             return None if signal is Signal.DONE else signal
