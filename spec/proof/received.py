@@ -90,6 +90,7 @@ _NEEDED = {
     ),
     "leader-has-committed-indexes": (
         "committed-is-on-majority",
+        "leaders-have-reached-term",
         "later-leaders-have-committed-entries",
         "leader-logs-are-recorded",
         "leaders-are-recorded",

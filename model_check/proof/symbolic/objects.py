@@ -108,8 +108,8 @@ def _slots(kind: type) -> dict[str, MemberDescriptorType]:
 
 
 def indexed_dict() -> Any:
-    """The class `python_objects.IndexedDict`, as it was rewritten."""
-    return sys.modules[f"{_OWN_PACKAGE}.python_objects"].IndexedDict
+    """The class `python_objects.IndexedDict`, as it was rewritten; None before any code was."""
+    return RUN.models and RUN.models.IndexedDict
 
 
 def attributes_of(thing: Any) -> dict[str, Any]:

@@ -15,6 +15,7 @@ from model_check.proof.symbolic import primitives
 from model_check.proof.symbolic.python_objects import (
     Count,
     Event,
+    IndexedDict,
     Lock,
     Queue,
     Random,
@@ -22,7 +23,7 @@ from model_check.proof.symbolic.python_objects import (
     Suppress,
 )
 
-__all__ = ["Count", "Event", "Lock", "Queue", "Random", "SubsetView", "Suppress"]
+__all__ = ["Count", "Event", "IndexedDict", "Lock", "Queue", "Random", "SubsetView", "Suppress"]
 
 _NOTHING: Any = object()
 
