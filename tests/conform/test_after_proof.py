@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from model_check.cli.main import run as raft_ref
-from model_check.conform.after_proof import runs
+from model_check.conform.after_proof import lines, runs
 from model_check.conform.after_proof.aims import aim_of
 from model_check.conform.after_proof.constants import constants_of
 from model_check.proof.adapter.result import (
@@ -18,8 +18,21 @@ from model_check.proof.adapter.result import (
 )
 from model_check.simulator.aimed.aim import AimedSize
 from model_check.stepped.schedules.writer import schedule_text
-from tests.support.failed_proofs import edit_tinyraft, failed_goal, line_in_tinyraft, outcome_for
+from tests.support.failed_proofs import (
+    ENOUGH_SECONDS,
+    edit_tinyraft,
+    failed_goal,
+    finder_for,
+    line_in_tinyraft,
+    outcome_for,
+)
 from tests.support.tinyraft import write_tinyraft
+
+
+@pytest.fixture(autouse=True)
+def _all_experiments(monkeypatch):
+    monkeypatch.setattr(lines, "EXPERIMENT_SECONDS", ENOUGH_SECONDS)
+
 
 SOURCE = """\
 LIMIT = 1 << 7
@@ -122,10 +135,10 @@ def test_a_suspect_counts_only_if_the_run_executes_it(tmp_path):
     goal = failed_goal("ELECT-QUORUM", kind="RequestVoteReply")
     proofs = SizeProof("", 3), SizeProof("", 5, failed=(goal,), suspects=(unused, executed))
     (cause,) = outcome_for(command, *proofs).causes
-    lines = [place.line for place in cause.location.functions]
+    named = [place.line for place in cause.location.functions]
     assert len(cause.worst.run.initial) == 5
-    assert executed.number in lines
-    assert unused.number not in lines
+    assert executed.number in named
+    assert unused.number not in named
 
 
 @pytest.mark.expensive
@@ -158,8 +171,78 @@ def test_a_harmless_deviation_is_allowed_and_the_search_goes_on(tmp_path, monkey
     assert "VOTE-ONCE" in allowed
 
 
-def test_a_proof_that_holds_starts_no_adapter():
-    assert outcome_for(("/no/such/adapter",), SizeProof("", 3)) is None
+@pytest.mark.expensive
+def test_the_brief_search_passes_a_correct_raft_and_shows_an_ordinary_bug(tmp_path, monkeypatch):
+    monkeypatch.setattr(runs, "BRIEF_SECONDS", ENOUGH_SECONDS)
+    with finder_for(write_tinyraft(tmp_path)) as finder:
+        assert finder.before_proof([3]) is None
+    with finder_for(write_tinyraft(tmp_path, "older-term")) as finder:
+        assert finder.before_proof([3]).causes[0].worst.label == "COMMIT-CURRENT-TERM"
+
+
+@pytest.mark.expensive
+def test_the_search_beside_a_proof_ends_with_it(tmp_path, monkeypatch):
+    monkeypatch.setattr(runs, "SEARCH_SECONDS", ENOUGH_SECONDS)
+    with finder_for(write_tinyraft(tmp_path, "full-batch")) as finder:
+        assert finder.during_proof([3], lambda: True) is None
+        assert finder.during_proof([3], lambda: False).causes
+
+
+@pytest.mark.expensive
+def test_a_run_with_leaps_has_every_event_and_names_the_limit(tmp_path, capsys):
+    command = write_tinyraft(tmp_path)
+    line = edit_tinyraft(tmp_path, "n.cluster, n.term, n.vote", "n.cluster, n.term % 300, n.vote")
+    outcome = outcome_for(command, SizeProof("", 3, refusals=(Refusal("", "", line),)))
+    (cause,) = outcome.causes
+    assert len(cause.worst.run.moments) > 300
+    assert cause.location.functions[0].line == line.number
+    assert cause.location.functions[0].reason.startswith("the step passes with")
+    (saved := tmp_path / "run.txt").write_text(schedule_text(outcome.work.setup, cause.worst.run))
+    assert raft_ref(["conform", "replay", str(saved), "--", *command]) == 1
+    assert "RESTART-TERM" in capsys.readouterr().out
+
+
+@pytest.mark.expensive
+def test_a_violation_that_only_a_checkpoint_causes_is_not_reported(tmp_path, monkeypatch):
+    """This correct Raft forgets its term when it is pickled."""
+    command = write_tinyraft(tmp_path)
+    forgets = "    def __reduce__(self):\n        return Node, (self.me, self.cluster)\n\n"
+    edit_tinyraft(tmp_path, "\n\n# Inputs", f"\n{forgets}\n# Inputs")
+    search = runs._RunSearch._violating_run
+    attempts = []
+
+    def briefly_without_leaps(self, setup, stack):
+        attempts.append(self._may_leap)
+        if not self._may_leap:
+            self._is_over = runs._after_calls(200)
+        return search(self, setup, stack)
+
+    monkeypatch.setattr(runs._RunSearch, "_violating_run", briefly_without_leaps)
+    goal = failed_goal("RESTART-TERM", current_term=1_000)
+    assert outcome_for(command, SizeProof("", 3, failed=(goal,))) is None
+    assert attempts == [True, False]
+
+
+@pytest.mark.expensive
+def test_the_write_that_a_restart_loses_is_named(tmp_path):
+    command = write_tinyraft(tmp_path)
+    edit_tinyraft(tmp_path, "n.term, n.vote, n.log)", "n.term, n.vote, ())")
+    writes = [line_in_tinyraft(tmp_path, it).number for it in ("n.log + (Rec(", "n.log[:at]")]
+    (cause,) = outcome_for(command, SizeProof("", 3, failed=(failed_goal("RESTART-LOG"),))).causes
+    reasons = {place.reason: place.line for place in cause.location.functions[:2]}
+    assert reasons["writes what the restart loses"] in writes
+
+
+@pytest.mark.expensive
+def test_changed_code_cannot_write_a_file(tmp_path):
+    command = write_tinyraft(tmp_path, "older-term")
+    writes = f"    if index < 0:\n        open({str(tmp_path / 'written')!r}, 'w').close()\n"
+    edit_tinyraft(tmp_path, "    if term_at(n, index) >", f"{writes}    if term_at(n, index) >")
+    line = line_in_tinyraft(tmp_path, "if term_at(n, index) >")
+    goal = failed_goal("COMMIT-CURRENT-TERM")
+    (cause,) = outcome_for(command, SizeProof("", 3, failed=(goal,))).causes
+    assert cause.location.functions[0].line == line.number
+    assert not (tmp_path / "written").exists()
 
 
 def test_an_adapter_that_does_not_start_is_not_a_finding():

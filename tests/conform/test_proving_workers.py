@@ -107,3 +107,10 @@ def test_an_interrupt_ends_the_workers(pool):
     with pytest.raises(KeyboardInterrupt), pool("while True: pass") as workers:
         workers.result(3, Interrupting())
     assert {*psutil.Process().children()} <= earlier
+
+
+@pytest.mark.expensive
+def test_a_proof_that_does_not_end_in_time_has_failed(pool):
+    with pool("time.sleep(1_000)") as workers:
+        assert not workers.ends(3, Deadline(), 0)
+        assert "has not ended" in workers.result(3, Deadline(), 0).failure.reason

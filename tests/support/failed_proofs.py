@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 
 from model_check.building.loaders.command import load_command
 from model_check.building.session import BuildSession
-from model_check.conform.after_proof.runs import runs_for_failed_goals
+from model_check.conform.after_proof.runs import RunFinder
 from model_check.conform.observer import CheckObserver
 from model_check.conform.options import CheckOptions
 from model_check.conform.stepped import SteppedOutcome
@@ -39,14 +41,19 @@ def failed_goal(rule: str, *path: CodeLine, kind: str | None = None, **state: in
     return FailedGoal(rule, None, example, path)
 
 
-def outcome_for(
-    command: tuple[str, ...], *proofs: SizeProof, seconds: float = ENOUGH_SECONDS
-) -> SteppedOutcome | None:
-    """Return the result of the search on the adapter that ``command`` starts."""
+@contextmanager
+def finder_for(command: tuple[str, ...]) -> Iterator[RunFinder]:
+    """Yield the searches on the adapter that ``command`` starts."""
     options = CheckOptions()
     with BuildSession() as session:
         adapter = load_command(command).adapter(options.settings, session)
         setup = AdapterSetup(adapter=adapter, space=options.space)
-        return runs_for_failed_goals(
-            setup, proofs, session, CheckObserver(), Deadline(), seconds=seconds
-        )
+        yield RunFinder(setup=setup, session=session, observer=CheckObserver(), deadline=Deadline())
+
+
+def outcome_for(
+    command: tuple[str, ...], *proofs: SizeProof, seconds: float = ENOUGH_SECONDS
+) -> SteppedOutcome | None:
+    """Return the result of the search after these failed ``proofs``."""
+    with finder_for(command) as finder:
+        return finder.for_failed_goals(proofs, seconds)

@@ -110,7 +110,7 @@ def _text_of(line: CodeLine) -> str:
 
 def _written_constants(files: Iterable[str]) -> Iterator[tuple[int | str, CodeLine]]:
     """Yield the literals and the named constants in the functions of ``files``."""
-    by_folder = cache(_named_constants)
+    by_folder = cache(named_constants)
     for file in sorted(files):
         named = by_folder(Path(file).parent)
         for function, tree in python_functions(file, "".join(linecache.getlines(file))):
@@ -118,7 +118,7 @@ def _written_constants(files: Iterable[str]) -> Iterator[tuple[int | str, CodeLi
                 yield value, CodeLine(file, number, function.name)
 
 
-def _named_constants(folder: Path) -> dict[str, int | str]:
+def named_constants(folder: Path) -> dict[str, int | str]:
     """Return the constants that the modules in ``folder`` assign to a name or an attribute."""
     named: dict[str, int | str] = {}
     for path in sorted(folder.glob("*.py")):
@@ -126,7 +126,7 @@ def _named_constants(folder: Path) -> dict[str, int | str]:
             for node in ast.walk(ast.parse(path.read_bytes())):
                 if isinstance(node, ast.Assign | ast.AnnAssign) and node.value:
                     target = node.targets[0] if isinstance(node, ast.Assign) else node.target
-                    name, value = _name_of(target), _value_of(node.value, named)
+                    name, value = name_of(target), value_of(node.value, named)
                     is_large = isinstance(value, int) and value >= LEAST_NUMBER
                     if value is not None and (is_large or name.isupper()):
                         named[name] = value
@@ -136,14 +136,15 @@ def _named_constants(folder: Path) -> dict[str, int | str]:
 
 def _values_in(node: ast.AST, named: Mapping[str, int | str]) -> Iterator[tuple[int | str, int]]:
     """Yield the value and the line of each largest constant expression in ``node``."""
-    if isinstance(node, ast.expr) and (value := _value_of(node, named)) is not None:
+    if isinstance(node, ast.expr) and (value := value_of(node, named)) is not None:
         yield value, node.lineno
     else:
         for child in ast.iter_child_nodes(node):
             yield from _values_in(child, named)
 
 
-def _name_of(node: ast.expr) -> str:
+def name_of(node: ast.expr) -> str:
+    """Return the name of a variable or an attribute; empty for any other expression."""
     match node:
         case ast.Name(id=name) | ast.Attribute(attr=name):
             return name
@@ -151,17 +152,17 @@ def _name_of(node: ast.expr) -> str:
             return ""
 
 
-def _value_of(node: ast.expr, named: Mapping[str, int | str]) -> int | str | None:
+def value_of(node: ast.expr, named: Mapping[str, int | str]) -> int | str | None:
     """Return the value of a constant expression; None for any other.
 
-    >>> _value_of(ast.parse("(1 << BITS) - 1", mode="eval").body, {"BITS": 8})
+    >>> value_of(ast.parse("(1 << BITS) - 1", mode="eval").body, {"BITS": 8})
     255
     """
     match node:
         case ast.Constant(value=int() | str() as value):
             return value
         case ast.BinOp(left, op, right) if type(op) in _OPERATORS:
-            first, second = _value_of(left, named), _value_of(right, named)
+            first, second = value_of(left, named), value_of(right, named)
             if not (isinstance(first, int) and isinstance(second, int)):
                 return None
             is_exponent = isinstance(op, ast.Pow | ast.LShift)
@@ -169,4 +170,4 @@ def _value_of(node: ast.expr, named: Mapping[str, int | str]) -> int | str | Non
                 return None
             return _OPERATORS[type(op)](first, second)
         case _:
-            return named.get(_name_of(node))
+            return named.get(name_of(node))

@@ -1,179 +1,168 @@
-"""Ranks the lines of a Python Raft at which to look for a bug that a proof and a run have shown.
+"""Ranks the lines of a Python Raft at which to look for the bug that a run has shown.
 
-Four sources are combined, the first three by the weighted sum of their reciprocal ranks:
+Each executed statement begins with its score from `statements`. That is multiplied
 
-- the ranking of the run's `statements`;
-- the proof's *suspects*, the lines that are most particular to its failing paths;
-- the places of `model_check.locating`, which say what the server has done;
-- the lines with a constant that the shortened run has needed, such as ``term > 100`` for a run that
-  ends in term 101.
+- if it is a *suspect* of the proof: a line that is particular to the failing paths;
+- if the `experiments` show that the violation depends on it, and much more if a small change of it
+  avoids the violation and alters few passing steps.
 
-A line counts only if the run has executed it. The site of a crash comes first, and the Raft's lines
-come before those of its adapter.
+Two kinds of statements then inherit a score, since no small change may correct them: one that
+computes a variable for a suspicious statement, and the last write of what a restart has lost.
+
+The site of a crash comes first. The places of `model_check.locating` fill up the list.
 """
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
-from collections.abc import Iterable, Iterator, Sequence
-from math import sqrt
+import math
+from collections.abc import Mapping, Sequence
+from contextlib import closing
 from pathlib import Path
 
 from msgspec import structs
 
 from model_check.building.probed import ProbedBuild
-from model_check.conform.after_proof.aims import quantities_of
-from model_check.conform.after_proof.constants import DECISIVE, CodeConstant
-from model_check.conform.after_proof.statements import blocks_by_line, ranked_statements
-from model_check.encoding.messages import understood
+from model_check.conform.after_proof.changes import Statement
+from model_check.conform.after_proof.experiments import Observations, observations_of
+from model_check.conform.after_proof.histories import FailingHistory, passing_requests
+from model_check.conform.after_proof.statements import statement_scores
 from model_check.findings.location import CauseLocation, CodePlace
-from model_check.kernel.actions import Deliver, Occur
 from model_check.locating.locator import MOST_FUNCTIONS, Evidence, Locator
 from model_check.proof.adapter.result import CodeLine
-from model_check.simulator.aimed.aim import Quantity
-from model_check.stepped.confirming.finding import ReplayedViolation
-from model_check.stepped.protocol.observed import AdapterReplay
-from raft_ref import AppendEntries, ClientRequest, HeartbeatTimeout, Restart
+from model_check.stepped.confirming.result import ReplayResult
+from model_check.stepped.protocol.process import AdapterFailed
+from model_check.stepped.servers.adapter import AdapterServers
+from model_check.support.deadline import Deadline
 
-LEAST_NEEDED = 8
-"""A run may reach a smaller size without any need for it."""
-MOST_ABOVE = 4
-EXCESS_SHARE = 0.05
-"""A shortened run may pass a size that it needs by this distance, and this share of the size. A
-long run is not shortened completely."""
-NEEDED_SCORE = 2.5
-"""The score of a line with a needed constant."""
-STATEMENT_SCORE = 1.0
-SUSPECT_SCORE = 0.25
-FUNCTION_SCORE = 0.1
-"""The scores of the first place of each ranking. The second gets half, and so on."""
+EXPERIMENT_SECONDS = 8.0
+"""The time limit on the experiments; at most half of the remaining budget."""
+SUSPECT = 0.5
+"""The proof's first suspect gains this share of its score, the second half as much, and so on."""
+CAUSE = 1.5
+"""The factor for a statement on which the violation depends."""
+LATENT = 3.0
+"""That for one in an earlier step, whose effect stays hidden until the failing step."""
+IDLE = 0.3
+"""That for one in the failing step that has no effect."""
+HARM_EXPONENT = 0.4
+HARMLESS = 4.0
+"""The score of a statement with a rescuing variant is divided by ``harm ** HARM_EXPONENT``, and
+gets this factor if the variant alters no passing step."""
+FEEDS = 0.5
+"""The share that a statement inherits from one that reads its variable."""
+LONGEST_REASON = 60
+"""The characters of a change that a place may quote."""
+_LOST_FIELDS = {"RESTART-TERM": "current_term", "RESTART-VOTE": "voted_for", "RESTART-LOG": "log"}
 
 
 def combined_location(
     locator: Locator,
     evidence: Evidence,
-    finding: ReplayedViolation,
+    result: ReplayResult,
     suspects: Sequence[CodeLine],
-    constants: Sequence[CodeConstant],
+    deadline: Deadline,
 ) -> CauseLocation:
-    """Return the places for the ``evidence`` of ``finding``, given the ``suspects`` and the
-    ``constants`` of the proof."""
+    """Return the places for the ``evidence`` of ``result``, given the proof's ``suspects``."""
     location = locator.location(evidence)
     if evidence.run is None:
         return location
-    executed = _ExecutedLines(locator.build, frozenset[int]().union(*evidence.run.steps))
-    statements = ranked_statements(locator.build.table, evidence, finding)
-    needed = _needed_places(_needs(constants, finding.run), executed, statements)
-    rankings = (
-        (FUNCTION_SCORE, location.functions),
-        (SUSPECT_SCORE, [*filter(None, map(executed.place_of, suspects))]),
-        (STATEMENT_SCORE, [*filter(executed.is_of_raft, statements)]),
-    )
-    ranked = [
-        (place, score / rank)
-        for score, ranking in rankings
-        for rank, place in enumerate(ranking, start=1)
-    ]
-    places: dict[tuple[str, int], CodePlace] = {}
-    scores = defaultdict[tuple[str, int], float](float)
-    for place, score in (*needed, *ranked):
-        places.setdefault((place.file, place.line), place)
-        scores[place.file, place.line] += score
-    site = [(frame.file, frame.line) for frame in location.stack[:1]]
-
-    def order(key: tuple[str, int]) -> tuple[bool, bool, float]:
-        return key not in site, not executed.is_of_raft(places[key]), -scores[key]
-
-    best = sorted(places, key=order)[:MOST_FUNCTIONS]
-    return structs.replace(location, functions=[places[key] for key in best])
-
-
-def _needed_places(
-    needs: Iterable[tuple[CodeConstant, float]],
-    executed: _ExecutedLines,
-    statements: Sequence[CodePlace],
-) -> list[tuple[CodePlace, float]]:
-    """Return the lines of the needed constants with their scores. A batch size may stand in many
-    correct lines, so only the likeliest gets its full score."""
-    ranks = {place: rank for rank, place in enumerate(statements)}
-    scored = [
-        (place, constant, NEEDED_SCORE * sqrt(certainty * constant.weight / DECISIVE))
-        for constant, certainty in needs
-        if (place := executed.place_of(constant.line))
-    ]
-    scored.sort(key=lambda it: (-it[2], ranks.get(it[0], len(ranks))))
-    return [
-        (structs.replace(place, reason=_reason(constant)), score / rank)
-        for rank, (place, constant, score) in enumerate(scored, start=1)
-    ]
-
-
-class _ExecutedLines:
-    """The lines of ``build`` that are in the executed ``blocks``."""
-
-    def __init__(self, build: ProbedBuild, blocks: frozenset[int]) -> None:
-        self._build = build
-        self._names = {(build.root / name).resolve(): name for name in build.table.sources}
-        self._code = build.suspect_code(blocks)
-        owners = blocks_by_line(build.table)
-        self._lines = {line for line, block in owners.items() if block in blocks}
-
-    def place_of(self, line: CodeLine) -> CodePlace | None:
-        """Return ``line`` with the names that the locator uses; None if it was not executed."""
-        file = self._names.get(Path(line.file).resolve(), "")
-        if (file, line.number) not in self._lines:
-            return None
-        function = self._build.table.function_at(file, line.number)
-        return CodePlace(name=function.name, file=file, line=line.number) if function else None
-
-    def is_of_raft(self, place: CodePlace) -> bool:
-        """Return whether ``place`` is in the Raft itself, and not in its adapter."""
-        is_adapter = self._build.only_drives_the_raft(place.file)
-        return self._code(place.file, place.name) and not is_adapter
-
-
-def _reason(constant: CodeConstant) -> str:
-    if isinstance(constant.value, str):
-        return "tests for a command of the run"
-    return f"uses {constant.value}, which the run reaches"
-
-
-def _needs(
-    constants: Sequence[CodeConstant], run: AdapterReplay
-) -> Iterator[tuple[CodeConstant, float]]:
-    """Yield each constant that ``run`` seems to need, with a certainty of at most 1."""
-    sizes = _sizes_of(run)
-    events = (moment.action.event for moment in run.moments if isinstance(moment.action, Occur))
-    commands = {event.command for event in events if isinstance(event, ClientRequest)}
-    for constant in constants:
-        value = constant.value
-        if value in commands:
-            yield constant, 1
-        elif isinstance(value, int) and value >= LEAST_NEEDED:
-            factors = quantities_of(constant)
-            largest = value * (1 + EXCESS_SHARE) + MOST_ABOVE
-            reached = [it for it in factors if value - 1 <= sizes[it] <= largest]
-            if reached:
-                yield constant, max(factors[quantity] for quantity in reached)
-
-
-def _sizes_of(run: AdapterReplay) -> dict[Quantity, int]:
-    """Return the greatest value of each quantity in ``run``."""
-    states = [moment.outcome.state for moment in run.moments if moment.outcome]
-    actions = [moment.action for moment in run.moments]
-    events = Counter((it.node, type(it.event)) for it in actions if isinstance(it, Occur))
-    delivered = [action.message for action in actions if isinstance(action, Deliver)]
-    appends = (it for it in map(understood, delivered) if isinstance(it, AppendEntries))
-    deliveries = Counter((message.destination, message.kind) for message in delivered)
-
-    def most_of(kind: type) -> int:
-        return max((count for (_, it), count in events.items() if it is kind), default=0)
-
-    return {
-        "term": max((state.current_term for state in states), default=0),
-        "index": max((state.log.last_index for state in states), default=0),
-        "batch": max((len(message.entries) for message in appends), default=0),
-        "heartbeats": most_of(HeartbeatTimeout),
-        "restarts": most_of(Restart),
-        "deliveries": max(deliveries.values(), default=0),
+    build = locator.build
+    code = build.suspect_code(frozenset[int]().union(*evidence.run.steps))
+    scores = {
+        it: score * _suspicion(it, build.root, suspects)
+        for it, score in statement_scores(build.table, evidence, result.findings[0]).items()
+        if code(it.place.file, it.place.name) and not build.only_drives_the_raft(it.place.file)
     }
+    observed = _observations(_ranked(scores), build, result, deadline)
+    for statement, observations in observed.items():
+        scores[statement] *= _factor(observations)
+    scores = _inherited(scores, observed)
+    places = {it: _place_of(it, observed.get(it)) for it in scores}
+    ranked = _ranked(scores)
+    if result.breach and (writer := _lost_write(result.breach.rule.id, observed, scores)):
+        ranked.insert(1, writer)
+        places[writer] = structs.replace(writer.place, reason="writes what the restart loses")
+    distinct: dict[tuple[str, int], CodePlace] = {}
+    for place in (*location.stack[:1], *(places[it] for it in ranked), *location.functions):
+        distinct.setdefault((place.file, place.line), place)
+    return structs.replace(location, functions=[*distinct.values()][:MOST_FUNCTIONS])
+
+
+def _ranked(scores: Mapping[Statement, float]) -> list[Statement]:
+    return sorted(scores, key=lambda it: -scores[it])
+
+
+def _suspicion(statement: Statement, root: Path, suspects: Sequence[CodeLine]) -> float:
+    """Return the factor for the rank of ``statement`` among the ``suspects``."""
+    for rank, line in enumerate(suspects, start=1):
+        path = root / statement.place.file
+        if line.number in statement.lines and Path(line.file).resolve() == path.resolve():
+            return 1 + SUSPECT / rank
+    return 1
+
+
+def _observations(
+    statements: Sequence[Statement], build: ProbedBuild, result: ReplayResult, deadline: Deadline
+) -> dict[Statement, Observations]:
+    """Return the results of the experiments; none if the adapter does not lend itself to them."""
+    setup, left = result.setup, deadline.left
+    end = Deadline(EXPERIMENT_SECONDS if left is None else min(EXPERIMENT_SECONDS, left / 2))
+    if not end.left:
+        return {}
+    try:
+        with closing(AdapterServers(setup)) as servers:
+            failing = FailingHistory(result.findings[0], setup, servers.reader)
+            histories = failing, passing_requests(servers)
+        return observations_of(statements, build.root, setup.adapter, histories, end)
+    except AdapterFailed:
+        return {}
+
+
+def _factor(observations: Observations) -> float:
+    factor: float = LATENT if observations.step and observations.is_latent else 1
+    if rescue := observations.rescue:
+        factor *= CAUSE / math.pow(rescue.harm, HARM_EXPONENT)
+        return factor * (HARMLESS if rescue.is_harmless and not rescue.change.is_removal else 1)
+    if observations.is_idle and not observations.step:
+        return IDLE
+    return factor * (CAUSE if observations.is_cause else 1)
+
+
+def _inherited(
+    scores: Mapping[Statement, float], observed: Mapping[Statement, Observations]
+) -> dict[Statement, float]:
+    """Return the ``scores`` after the likeliest statements have passed theirs on. One that nearly
+    has a correction passes nothing on."""
+    corrected = {it for it, seen in observed.items() if seen.rescue and seen.rescue.is_harmless}
+    new = {**scores}
+    for caller in _ranked(new)[:MOST_FUNCTIONS]:
+        if caller not in corrected and (returns := [it for it in new if it.decides(caller)]):
+            new |= {it: max(new[it], scores[caller]) for it in returns}
+            new[caller] *= FEEDS**2
+    for reader in _ranked(new)[:MOST_FUNCTIONS]:
+        if reader not in corrected:
+            new |= {it: max(new[it], FEEDS * new[reader]) for it in new if it.feeds(reader)}
+    return new
+
+
+def _lost_write(
+    rule: str, observed: Mapping[Statement, Observations], scores: Mapping[Statement, float]
+) -> Statement | None:
+    """Return the statement that has last written the field whose loss breaks ``rule``, if any."""
+    field = _LOST_FIELDS.get(rule)
+    writers = [it for it, seen in observed.items() if seen.step and field in seen.writes]
+    return min(
+        writers,
+        key=lambda it: (observed[it].step, it.is_condition, not it.stores, -scores[it]),
+        default=None,
+    )
+
+
+def _place_of(statement: Statement, observations: Observations | None) -> CodePlace:
+    """Return the place of ``statement``, or of its part whose change is nearly a correction."""
+    rescue = observations.rescue if observations else None
+    if not (rescue and rescue.is_harmless):
+        return statement.place
+    change = str(rescue.change)
+    reason = f"the step passes {change if len(change) <= LONGEST_REASON else 'with a small change'}"
+    return structs.replace(statement.place, line=rescue.change.old.lineno, reason=reason)

@@ -1,21 +1,28 @@
-"""`runs_for_failed_goals`: searches for a run of a real cluster that shows why a proof has failed.
+"""Searches for a run of a real cluster that shows a bug in a Raft that is to be proved.
 
-The proof only aims the search. A finding is a run of the unchanged adapter that the usual monitor
-rejects, and that a new process repeats. If a run only shows a known, harmless deviation from the
-paper, that deviation is allowed and the search begins again.
+`RunFinder.before_proof` tries small runs briefly, which shows most bugs sooner than a proof fails.
+`RunFinder.during_proof` tries the sizes that the source suggests, and `RunFinder.for_failed_goals`
+also those of a failed proof, which only aims the search.
+
+A finding is a run of the unchanged adapter that the usual monitor rejects, and that a new process
+repeats. If a run only shows a known, harmless deviation from the paper, that deviation is allowed
+and the search begins again.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, closing
-from dataclasses import replace
+from dataclasses import dataclass, replace
+from functools import cached_property
+from itertools import count
 
 from model_check.building.errors import TargetError
 from model_check.building.session import BuildSession
 from model_check.building.target import target_of
 from model_check.conform.after_proof.aims import aim_of
-from model_check.conform.after_proof.constants import CodeConstant, constants_of
+from model_check.conform.after_proof.constants import constants_of
+from model_check.conform.after_proof.leaping import LeapingServers
 from model_check.conform.after_proof.lines import combined_location
 from model_check.conform.locations import LEAST_SECONDS, with_locations
 from model_check.conform.observer import CheckObserver
@@ -25,13 +32,17 @@ from model_check.findings.location import CauseLocation
 from model_check.locating.locator import Locator
 from model_check.locating.stepped_evidence import SteppedRecorder
 from model_check.plan.adapter.setups import setup_for
-from model_check.proof.adapter.result import SizeProof
-from model_check.simulator.aimed.search import AimedCluster, AimedSearch
+from model_check.proof.adapter.goals import RULES
+from model_check.proof.adapter.result import Refusal, SizeProof
+from model_check.simulator.aimed.aim import Aim
+from model_check.simulator.aimed.leaps import unfolded_run
+from model_check.simulator.aimed.search import AimedCluster, AimedSearch, checked_work
 from model_check.simulator.run import Run
 from model_check.simulator.shorten import shortened_within
 from model_check.stepped.confirming.fallbacks import clear
+from model_check.stepped.confirming.finding import ReplayedViolation
+from model_check.stepped.confirming.reader import StepReader
 from model_check.stepped.confirming.result import ReplayResult
-from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.servers.confirmation import confirmed
@@ -41,102 +52,147 @@ from model_check.support.garbage import without_garbage_collection
 from model_check.support.stop_reason import limit_of
 from spec.monitor.fallbacks import FallbackChoice, fallbacks_for, with_conditional
 from spec.monitor.profiles import Profile
+from spec.properties import FIGURE_3, PROPERTY_NAMES
 from spec.rules import RULES_BY_ID
 
-SEARCH_SECONDS = 30.0
-"""The default time after which the search gives up."""
-SHORTENING_SECONDS = 8.0
-"""The time limit on shortening a run."""
+SEARCH_SECONDS = 45.0
+"""The default time after which the search for failed goals gives up."""
+BRIEF_STEPS = 3_000
+BRIEF_SECONDS = 4.0
+"""Before the proof, the smallest cluster gets so many steps, or so much time if it is slow."""
+SHORTENING_SECONDS = 6.0
+"""The time limit on shortening a run, once with its leaps and once without."""
+MOST_SHORTENED_WORK = 3_000
+"""The `checked_work` above which the leaps of a run are not shortened: few attempts would end."""
 LARGER_CLUSTER_SHARE = 0.4
-"""The time for each further cluster, relative to the smallest. Its runs are harder to read."""
+"""The work for each further cluster, relative to the smallest. Its runs are harder to read."""
+LARGER_AIMED_SHARE = 0.15
+"""The same after a failed proof. Few bugs need both a large size and a large cluster."""
+_OUTSIDE_THE_PROOF = frozenset({*RULES_BY_ID, *PROPERTY_NAMES} - {*RULES, *FIGURE_3})
 
 
-def runs_for_failed_goals(
-    setup: AdapterSetup,
-    proofs: Sequence[SizeProof],
-    session: BuildSession,
-    observer: CheckObserver,
-    deadline: Deadline,
-    *,
-    seconds: float = SEARCH_SECONDS,
-    seed: int = 0,
-    limit: Profile | None = None,
-) -> SteppedOutcome | None:
-    """Return the outcome of a run that violates a rule or a property, with its location; None if
-    none is found within ``seconds`` and before the ``deadline``.
+@dataclass(frozen=True, kw_only=True)
+class RunFinder:
+    """The searches on the adapter of ``setup``. Each returns the outcome of a run that violates a
+    rule or a property, with its location; None if it finds none in its time."""
 
-    Each of the ``proofs`` that does not hold names a size of cluster to search. ``limit`` decides
-    which deviations the search may allow by itself. A fault of the adapter is an outcome, too.
-    """
-    failed = {
-        proof.servers: proof
-        for proof in sorted(proofs, key=lambda proof: proof.servers)
-        if proof.failed or proof.refusals
-    }
-    if not failed:
+    setup: AdapterSetup
+    session: BuildSession
+    observer: CheckObserver
+    deadline: Deadline
+    seed: int = 0
+    limit: Profile | None = None
+    """The profile that decides which deviations a search may allow by itself."""
+
+    def before_proof(self, sizes: Sequence[int]) -> SteppedOutcome | None:
+        """Search clusters of these ``sizes`` briefly, only for what a proof would exclude."""
+        for size in sorted(sizes):
+            share = 1 if size == min(sizes) else LARGER_CLUSTER_SHARE
+            limits = share * BRIEF_SECONDS, _after_calls(share * BRIEF_STEPS)
+            search = _RunSearch(self, {size: Aim()}, _OUTSIDE_THE_PROOF, *limits)
+            if outcome := self._unless_adapter_fails(search, [SizeProof("", size)]):
+                return outcome
         return None
-    sources = _source_files(setup.adapter, session)
-    constants = {servers: constants_of(proof, sources) for servers, proof in failed.items()}
-    search = _RunSearch(failed, constants, deadline, seconds, seed)
-    choice = FallbackChoice(setup.profile, with_conditional(fallbacks_for(limit or _limit(setup))))
-    try:
-        with observer.status("searching for a run that shows the failure"):
-            result = search.result(setup, choice)
-    except AdapterFailed as fault:
-        return outcome_of_failure(setup, fault)
-    except KeyboardInterrupt as interrupt:
-        if not isinstance(interrupt, OutOfTime) or deadline.left == 0:
-            deadline.interrupted(interrupt)
-        return None
-    outcome = outcome_of_search(result)
-    if not outcome.target.has_sources:
-        return outcome
-    servers = len(result.run.initial)
-    with observer.status("locating the finding in the source"):
-        locations = _locations(result, failed[servers], constants[servers], session)
-        return with_locations(outcome, locations, deadline)
+
+    def during_proof(
+        self, sizes: Sequence[int], has_ended: Callable[[], bool]
+    ) -> SteppedOutcome | None:
+        """Search for the same at the sizes that the constants in the source suggest, until the
+        proof ``has_ended``."""
+        unfinished = Refusal("code that it has not finished", "", None)
+        proofs = [SizeProof("", size, refusals=(unfinished,)) for size in sizes]
+        search = _RunSearch(self, self._aims(proofs), _OUTSIDE_THE_PROOF, SEARCH_SECONDS, has_ended)
+        return self._unless_adapter_fails(search, proofs)
+
+    def for_failed_goals(
+        self, proofs: Sequence[SizeProof], seconds: float = SEARCH_SECONDS
+    ) -> SteppedOutcome | None:
+        """Search the cluster of each of these failed ``proofs``. A fault of the adapter is an
+        outcome, too."""
+        goals = {goal.rule for proof in proofs for goal in proof.failed}
+        # The breach of a rule that safety does not need would not explain the failed proof.
+        ignored = {rule.id for rule in RULES_BY_ID.values() if rule.serves_liveness} - goals
+        search = _RunSearch(self, self._aims(proofs), frozenset(ignored), seconds)
+        try:
+            return self._outcome(search, proofs)
+        except AdapterFailed as fault:
+            return outcome_of_failure(self.setup, fault)
+
+    @cached_property
+    def _sources(self) -> list[str]:
+        """The files of the Raft and its adapter, as far as they are known."""
+        adapter = self.setup.adapter
+        try:
+            build = target_of(adapter).probed_for_locating(adapter, self.session)
+        except (TargetError, AdapterFailed, OSError):  # the search or the locating says why
+            return []
+        return [str((build.root / name).resolve()) for name in build.table.sources]
+
+    def _aims(self, proofs: Sequence[SizeProof]) -> dict[int, Aim]:
+        smallest = min(proof.servers for proof in proofs)
+        return {
+            proof.servers: aim_of(
+                proof,
+                constants_of(proof, self._sources),
+                1 if proof.servers == smallest else LARGER_AIMED_SHARE,
+            )
+            for proof in proofs
+        }
+
+    def _unless_adapter_fails(
+        self, search: _RunSearch, proofs: Sequence[SizeProof]
+    ) -> SteppedOutcome | None:
+        """A Raft that reads a clock may not repeat its runs, and can still be proved."""
+        try:
+            return self._outcome(search, proofs)
+        except AdapterFailed:
+            return None
+
+    def _outcome(self, search: _RunSearch, proofs: Sequence[SizeProof]) -> SteppedOutcome | None:
+        deadline = self.deadline
+        limit = self.limit or target_of(self.setup.adapter).limiting_profile
+        choice = FallbackChoice(self.setup.profile, with_conditional(fallbacks_for(limit)))
+        try:
+            with self.observer.status("searching for a run to a bug"):
+                result = search.result(self.setup, choice)
+        except KeyboardInterrupt as interrupt:
+            if not isinstance(interrupt, OutOfTime) or deadline.left == 0:
+                deadline.interrupted(interrupt)
+            return None
+        outcome = outcome_of_search(result)
+        if not outcome.target.has_sources:
+            return outcome
+        (proof,) = (proof for proof in proofs if proof.servers == len(result.run.initial))
+        with self.observer.status("locating the finding in the source"):
+            locations = _locations(result, proof, self.session, deadline)
+            return with_locations(outcome, locations, deadline)
 
 
-def _source_files(adapter: Adapter, session: BuildSession) -> list[str]:
-    """Return the files of the Raft and its adapter, as far as they are known."""
-    try:
-        build = target_of(adapter).probed_for_locating(adapter, session)
-    except (TargetError, AdapterFailed, OSError):  # the search or the locating says why
-        return []
-    return [str((build.root / name).resolve()) for name in build.table.sources]
-
-
-def _limit(setup: AdapterSetup) -> Profile | None:
-    return target_of(setup.adapter).limiting_profile
+def _after_calls(most: float) -> Callable[[], bool]:
+    calls = count()
+    return lambda: next(calls) >= most
 
 
 class _RunSearch:
-    """The search on the clusters of some ``proofs``, which are given by their number of servers."""
+    """One search of ``finder`` with these ``aims``, which are given by their number of servers.
+    It does not check the ``ignored`` rules and properties, and gives up after these ``seconds`` or
+    as soon as it ``is_over``."""
 
     def __init__(
         self,
-        proofs: Mapping[int, SizeProof],
-        constants: Mapping[int, Sequence[CodeConstant]],
-        deadline: Deadline,
+        finder: RunFinder,
+        aims: Mapping[int, Aim],
+        ignored: frozenset[str],
         seconds: float,
-        seed: int,
+        is_over: Callable[[], bool] = lambda: False,
     ) -> None:
-        self._aims = {
-            servers: aim_of(
-                proof, constants[servers], 1 if servers == min(proofs) else LARGER_CLUSTER_SHARE
-            )
-            for servers, proof in proofs.items()
-        }
-        goals = {goal.rule for proof in proofs.values() for goal in proof.failed}
-        self._ignored = frozenset(
-            rule.id
-            for rule in RULES_BY_ID.values()
-            if rule.serves_liveness and rule.id not in goals
-        )
-        """The rules that safety does not need. Their breach would not explain the failed proof."""
-        self._deadline = deadline
+        self._aims = aims
+        self._ignored = ignored
+        self._deadline = finder.deadline
+        self._seed = finder.seed
         self._end_of_search = Deadline(seconds)
-        self._seed = seed
+        self._is_over = is_over
+        self._may_leap = any(aim.sizes for aim in aims.values())
 
     def result(self, setup: AdapterSetup, choice: FallbackChoice) -> ReplayResult:
         """Return the first finding that no deviation of ``choice`` allows.
@@ -147,30 +203,54 @@ class _RunSearch:
         """
         while True:
             setup = replace(setup, profile=choice.profile)
-            with ExitStack() as stack:
-                run = self._shortened(self._violating_run(setup, stack))
-            assert isinstance(run.servers, AdapterServers)
-            reader = run.servers.reader
-            own = run.servers.given.declaring(reader.init.features)
-            with self._deadline.finishing():
-                finding = confirmed(own, run)
+            try:
+                own, reader, finding = self._finding(setup)
+            except AdapterFailed:
+                if not self._may_leap:
+                    raise
+                self._may_leap = False  # a leap or a checkpoint may be at fault
+                continue
             clear(choice, finding, own, reader.hidden)
             if choice.profile == setup.profile:
                 return ReplayResult.of(own, reader, finding.run, finding.breach)
 
+    def _finding(self, setup: AdapterSetup) -> tuple[AdapterSetup, StepReader, ReplayedViolation]:
+        """Return a shortened and confirmed finding, after the setup and reader of its cluster."""
+        with ExitStack() as stack:
+            run = self._violating_run(setup, stack)
+            plain = stack.enter_context(closing(AdapterServers(self._setup(setup, len(run.nodes)))))
+            run = self._short_run_on(plain, run)
+        own = plain.given.declaring(plain.reader.init.features)
+        with self._deadline.finishing():
+            return own, plain.reader, confirmed(own, run)
+
+    def _setup(self, setup: AdapterSetup, servers: int) -> AdapterSetup:
+        return setup_for(setup, replace(setup.space.bounds, servers=servers), self._ignored)
+
     @without_garbage_collection()
     def _violating_run(self, setup: AdapterSetup, stack: ExitStack) -> Run[AdapterMessage]:
         """Start the clusters, which last as long as ``stack``, and search them."""
-        clusters = []
-        for count, aim in self._aims.items():
-            own = setup_for(setup, replace(setup.space.bounds, servers=count), self._ignored)
-            servers = stack.enter_context(closing(AdapterServers(own)))
-            clusters.append(AimedCluster(servers, aim))
-        return AimedSearch(clusters, str(self._seed), self._check_time).violating_run()
+        kind = LeapingServers if self._may_leap else AdapterServers
+        clusters = [
+            AimedCluster(stack.enter_context(closing(kind(self._setup(setup, size)))), aim)
+            for size, aim in self._aims.items()
+        ]
+        return AimedSearch(clusters, str(self._seed), self._before_step).violating_run()
 
-    def _check_time(self) -> None:
+    def _before_step(self) -> None:
         self._deadline.check()
         self._end_of_search.check()
+        if self._is_over():
+            raise OutOfTime("the search is over")
+
+    def _short_run_on(self, plain: AdapterServers, run: Run[AdapterMessage]) -> Run[AdapterMessage]:
+        """Return ``run`` shortened, and without leaps."""
+        if len(unfolded_run(run).moves) > len(run.moves):
+            run = unfolded_run(self._shortened(run))
+            if checked_work(run) > MOST_SHORTENED_WORK:
+                return run
+        again = Run.of(plain, [move.action for move in run.moves], run.violated)
+        return self._shortened(again) if again.violated else run
 
     def _shortened(self, run: Run[AdapterMessage]) -> Run[AdapterMessage]:
         left = self._deadline.left
@@ -182,11 +262,11 @@ class _RunSearch:
 
 
 def _locations(
-    result: ReplayResult, proof: SizeProof, constants: Sequence[CodeConstant], session: BuildSession
+    result: ReplayResult, proof: SizeProof, session: BuildSession, deadline: Deadline
 ) -> Iterator[CauseLocation]:
     """Yield the location of the only cause of ``result``."""
     adapter = result.setup.adapter
     locator = Locator(target_of(adapter).probed_for_locating(adapter, session))
     recorder = SteppedRecorder(locator, result.setup, comparison_seconds=LEAST_SECONDS)
     for evidence in recorder.evidence({1: (result.run, result.breach)}):
-        yield combined_location(locator, evidence, result.findings[0], proof.suspects, constants)
+        yield combined_location(locator, evidence, result, proof.suspects, deadline)

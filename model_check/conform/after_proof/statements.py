@@ -11,6 +11,8 @@ the computation of its value. So a statement's score here is the product of:
 
 If a message of an earlier term has changed a server, the conditions on terms and roles in that step
 get the factor for the rule's words instead. One of them should have refused the message.
+Otherwise, if a server miscounts votes or acknowledgements in its second candidacy or leadership,
+the statements that have begun it weigh most. One of them should have cleared the count.
 """
 
 from __future__ import annotations
@@ -18,17 +20,20 @@ from __future__ import annotations
 import ast
 import re
 from collections import Counter
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from typing import NamedTuple
 
 from model_check.building.probes.table import ProbeTable
-from model_check.building.source_code import python_functions
+from model_check.conform.after_proof.changes import Statement, statements_in
 from model_check.encoding.messages import understood
-from model_check.findings.location import CodePlace
-from model_check.kernel.actions import Deliver
+from model_check.kernel.actions import Deliver, Occur
 from model_check.locating.locator import Evidence
 from model_check.stepped.confirming.finding import ReplayedViolation
+from model_check.stepped.protocol.observed import AdapterMoment
+from raft_ref import ElectionTimeout, Leader
 
+SECOND_COUNT = 4.0
+"""The weight of a statement that should have cleared a count. That of the failing step is 1."""
 LEAST_SHARE = 0.02
 RARITY_EXPONENT = 0.3
 """A score is divided by ``(LEAST_SHARE + share) ** RARITY_EXPONENT``, where ``share`` is that of
@@ -76,52 +81,50 @@ _RULE_WORDS = (
 )
 _OF_TERMS = "term|role|state|mode|leader|candidate"
 """The words of a check that should have refused a message of another term."""
-_SIMPLE = ast.Assign, ast.AugAssign, ast.AnnAssign, ast.Delete, ast.Return, ast.Expr
 _COMPUTES = ast.Compare, ast.BoolOp, ast.BinOp, ast.IfExp, ast.Slice, ast.comprehension
 _COMPUTING_CALL = re.compile(r"\b(?:min|max|len|sorted|sum|any|all)\(")
 
 
-class _Statement(NamedTuple):
-    """A simple statement, or the header of a compound one."""
-
-    line: int
-    text: str
-    factor: float
-    guarded: str = ""
-    """For a condition: the text of the statements that depend on it."""
-
-
-def ranked_statements(
+def statement_scores(
     table: ProbeTable, evidence: Evidence, finding: ReplayedViolation
-) -> list[CodePlace]:
-    """Return the statements that the run of ``finding`` executes, the likeliest fault first."""
+) -> dict[Statement, float]:
+    """Return the score of each statement that the run of ``finding`` executes."""
     run = evidence.run
     assert run is not None
     rule = finding.breach.rule.id if finding.breach else finding.violation.property
-    words = next(words for words in _RULE_WORDS if re.fullmatch(words.rules, rule))
     stale_steps = _steps_on_stale_messages(finding)
+    beginning = None
+    if not stale_steps and (second := _second_count(finding, rule)):
+        rule, beginning = second
+    words = next(words for words in _RULE_WORDS if re.fullmatch(words.rules, rule))
     passing = Counter(block for step in evidence.passing for block in step)
     blocks = blocks_by_line(table)
-    scores: dict[CodePlace, float] = {}
-    for place, statement in _statements(table):
+    scores: dict[Statement, float] = {}
+    for statement in statements_in(table.sources):
+        place = statement.place
         block = blocks.get((place.file, place.line))
         steps = [number for number, step in enumerate(run.steps) if block in step]
         if block is None or not steps:
             continue
+        text = ast.unparse(statement.node)
+        guarded = " ".join(map(ast.unparse, statement.guarded))
         if stale_steps:
             is_in_stale_step = bool(statement.guarded) and not stale_steps.isdisjoint(steps)
-            has_own_words = is_in_stale_step and _has(_OF_TERMS, statement.text)
+            has_own_words = is_in_stale_step and _has(_OF_TERMS, text)
         else:
-            has_own_words = _has(words.own, statement.text)
+            has_own_words = _has(words.own, text)
+        weight = max(run.weights[number] for number in steps)
+        if beginning in steps and statement.stores and has_own_words:
+            weight = SECOND_COUNT
         share = passing[block] / max(len(evidence.passing), 1)
-        scores[place] = (
-            max(run.weights[number] for number in steps)
+        scores[statement] = (
+            weight
             * (LEAST_SHARE + share) ** -RARITY_EXPONENT
-            * statement.factor
+            * _factor_of(statement)
             * (OWN_WORDS if has_own_words else 1)
-            * (SUBJECT_WORDS if _has(words.subject, f"{place.name} {statement.guarded}") else 1)
+            * (SUBJECT_WORDS if _has(words.subject, f"{place.name} {guarded}") else 1)
         )
-    return sorted(scores, key=lambda place: -scores[place])
+    return scores
 
 
 def _has(words: str, code: str) -> bool:
@@ -149,35 +152,35 @@ def _steps_on_stale_messages(finding: ReplayedViolation) -> set[int]:
     return numbers
 
 
-def _statements(table: ProbeTable) -> Iterator[tuple[CodePlace, _Statement]]:
-    for file, source in table.sources.items():
-        for function, tree in python_functions(file, source):
-            for statement in filter(None, map(_statement_of, ast.walk(tree))):
-                yield CodePlace(name=function.name, file=file, line=statement.line), statement
+def _second_count(finding: ReplayedViolation, rule: str) -> tuple[str, int] | None:
+    """If the breach of ``rule`` is a miscount by a server that has counted before, return the rule
+    about that count, and the number of the action in which it has begun again."""
+    moments = finding.run.moments[: finding.breach.action if finding.breach else None]
+    last = moments[-1]
+    if rule == "COMMIT-QUORUM":
+        begins = _becomes_leader
+    elif _becomes_leader(last):
+        rule, begins = "ELECT-QUORUM", _campaigns
+    else:
+        return None
+    numbers = [n for n, it in enumerate(moments, start=1) if it.node == last.node and begins(it)]
+    return (rule, numbers[-1]) if len(numbers) > 1 else None
 
 
-def _statement_of(node: ast.AST) -> _Statement | None:
-    match node:
-        case ast.If(test=test, body=body) | ast.While(test=test, body=body):
-            return _Statement(node.lineno, ast.unparse(test), DECIDES, _text_of(body))
-        case ast.match_case(pattern=pattern, guard=ast.expr() as guard, body=body):
-            return _Statement(pattern.lineno, ast.unparse(guard), DECIDES, _text_of(body))
-        case ast.For(iter=items):
-            return _Statement(node.lineno, ast.unparse(items), _factor_of(items))
-        case ast.stmt() if isinstance(node, _SIMPLE):
-            return _Statement(node.lineno, ast.unparse(node), _factor_of(node))
-        case _:
-            return None
+def _becomes_leader(moment: AdapterMoment) -> bool:
+    if not (moment.before and moment.outcome):
+        return False
+    was_leader = isinstance(moment.before.role, Leader)
+    return isinstance(moment.outcome.state.role, Leader) and not was_leader
 
 
-def _text_of(body: list[ast.stmt]) -> str:
-    return " ".join(map(ast.unparse, body))
+def _campaigns(moment: AdapterMoment) -> bool:
+    return isinstance(moment.action, Occur) and isinstance(moment.action.event, ElectionTimeout)
 
 
-def _factor_of(node: ast.AST) -> float:
-    parts = [*ast.walk(node)]
-    has_operator = any(isinstance(part, _COMPUTES) for part in parts)
-    if has_operator or _COMPUTING_CALL.search(ast.unparse(node)):
+def _factor_of(statement: Statement) -> float:
+    node = statement.node
+    has_operator = any(isinstance(part, _COMPUTES) for part in ast.walk(node))
+    if statement.is_condition or has_operator or _COMPUTING_CALL.search(ast.unparse(node)):
         return DECIDES
-    fields = (part for part in parts if isinstance(part, ast.Attribute | ast.Subscript))
-    return PASSES_ON if all(isinstance(field.ctx, ast.Load) for field in fields) else STORES
+    return STORES if statement.stores else PASSES_ON

@@ -1,4 +1,5 @@
-"""Proves a user's Raft size by size, and searches for a real run wherever the proof fails.
+"""Proves a user's Raft size by size, and searches for a real run to a bug: briefly before the
+proof, beside a proof that takes long, and after the first size that fails.
 
 A failed proof is no bug yet: the solver's example may be a state that no run reaches. So only a run
 of a real cluster gives the verdict `violated`.
@@ -11,17 +12,18 @@ import shlex
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
+from math import inf
 
 from model_check.building.errors import TargetError
 from model_check.building.session import BuildSession
 from model_check.building.target import Target, target_of
-from model_check.conform.after_proof.runs import runs_for_failed_goals
+from model_check.conform.after_proof.runs import RunFinder
 from model_check.conform.observer import CheckObserver
 from model_check.conform.proving.launch import PythonLaunch, launch_of
 from model_check.conform.proving.messages import WorkerResult
 from model_check.conform.proving.outcome import DEFAULT_SIZES, ProofOutcome
 from model_check.conform.proving.pool import WorkerPool
-from model_check.conform.stepped import outcome_of_failure
+from model_check.conform.stepped import SteppedOutcome, outcome_of_failure
 from model_check.output.rows import count
 from model_check.proof.adapter.result import Refusal, SizeProof
 from model_check.stepped.protocol.cluster import Adapter
@@ -31,6 +33,10 @@ from model_check.stepped.setup import AdapterSetup
 from model_check.support.deadline import Deadline, enforced
 from spec.monitor.profiles import Profile
 
+PATIENCE_SECONDS = 30.0
+"""The wait for the first size, at most half the budget, after which a search begins beside it."""
+MOST_SECONDS = 1_800.0
+"""The wait for one size after which its proof is given up, unless the user has set a budget."""
 _NO_BYTECODE = "PYTHONDONTWRITEBYTECODE"
 
 
@@ -81,29 +87,48 @@ def prove_adapter(
             return replace(outcome, search=outcome_of_failure(setup, failed))
         if outcome.built_in_size:
             return outcome
+        finder = RunFinder(
+            setup=setup,
+            session=session,
+            observer=observer,
+            deadline=deadline,
+            seed=options.seed,
+            limit=options.limit,
+        )
+        if search := finder.before_proof(outcome.sizes):
+            return replace(outcome, search=search)
         with _pool(outcome, launch, options, session) as pool:
-            for servers in outcome.sizes:
-                with observer.status(f"proving it for {count(servers, 'server')}"):
-                    result = pool.result(servers, deadline)
+            if search := _search_beside(pool, finder, outcome.sizes):
+                return replace(outcome, search=search)
+            for position, servers in enumerate(outcome.sizes):
+                with observer.status(_status(servers)):
+                    seconds = MOST_SECONDS if deadline.left is None else inf
+                    result = pool.result(servers, deadline, seconds)
                 outcome, proof = _with_result(outcome, servers, result)
-                if proof.holds:
-                    continue
-                # A larger cluster has the same code, so it would only repeat a refusal.
-                larger = [size for size in outcome.sizes if size > servers and proof.refusals]
-                proofs = [proof, *(replace(proof, servers=size) for size in larger)]
-                search = runs_for_failed_goals(
-                    setup,
-                    proofs,
-                    session,
-                    observer,
-                    deadline,
-                    seed=options.seed,
-                    limit=options.limit,
-                )
-                outcome = replace(outcome, search=search)
-                if search or proof.refusals:
+                if not proof.holds:
+                    # The verdict can no longer be `proved`. A larger cluster has the same code, so
+                    # its proof would mostly repeat this failure, but a run may need that cluster.
+                    pool.close()
+                    proofs = [replace(proof, servers=size) for size in outcome.sizes[position:]]
+                    outcome = replace(outcome, search=finder.for_failed_goals(proofs))
                     break
     return replace(outcome, stopped_by=deadline.ended)
+
+
+def _status(servers: int) -> str:
+    return f"proving it for {count(servers, 'server')}"
+
+
+def _search_beside(
+    pool: WorkerPool, finder: RunFinder, sizes: tuple[int, ...]
+) -> SteppedOutcome | None:
+    """Wait for the proof of the first size. If it is slow, which a bug may cause, search for a run
+    until it ends."""
+    deadline = finder.deadline
+    with finder.observer.status(_status(sizes[0])):
+        if pool.ends(sizes[0], deadline, min(PATIENCE_SECONDS, (deadline.left or inf) / 2)):
+            return None
+    return finder.during_proof(sizes, lambda: pool.ends(sizes[0], deadline, 0))
 
 
 def _started(

@@ -13,6 +13,7 @@ import time
 from collections.abc import Mapping, Sequence
 from contextlib import ExitStack
 from dataclasses import asdict
+from math import inf
 from pathlib import Path
 
 import msgspec
@@ -55,19 +56,33 @@ class WorkerPool(ExitStack):
         self._scratch = scratch
         self._processes: dict[int, subprocess.Popen[bytes]] = {}
 
-    def result(self, servers: int, deadline: Deadline) -> WorkerResult:
-        """Wait for the result for this many ``servers``. Workers start only during this call.
+    def ends(self, servers: int, deadline: Deadline, seconds: float) -> bool:
+        """Return whether the worker for this many ``servers`` ends within ``seconds``. Workers
+        start only during this call.
 
         Raises:
             KeyboardInterrupt: at Ctrl-C, or at the ``deadline``.
         """
+        end = time.monotonic() + seconds
         while servers not in self._processes or self._processes[servers].poll() is None:
             deadline.check()
             running = sum(process.poll() is None for process in self._processes.values())
             if self._waiting and running < self._count:
                 self._start(self._waiting.pop(0))
-            else:
+            elif time.monotonic() < end:
                 time.sleep(_POLL_SECONDS)
+            else:
+                return False
+        return True
+
+    def result(self, servers: int, deadline: Deadline, seconds: float = inf) -> WorkerResult:
+        """Return the result for this many ``servers``, which is a failure unless it `ends`."""
+        if not self.ends(servers, deadline, seconds):
+            failure = WorkerFailure(
+                reason=f"the proof has not ended in {seconds / 60:g} minutes",
+                remedy="Give it a larger budget, or fewer servers.",
+            )
+            return WorkerResult(failure=failure)
         exit_code = self._processes[servers].returncode
         file = self._file(servers, "result")
         if exit_code == 0 and file.exists():

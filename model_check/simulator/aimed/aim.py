@@ -11,10 +11,13 @@ from typing import Literal, NamedTuple, TypeAlias
 
 from raft_ref import NodeId
 
-Quantity: TypeAlias = Literal["term", "index", "batch", "heartbeats", "restarts", "deliveries"]
+Quantity: TypeAlias = Literal[
+    "term", "index", "batch", "backlog", "heartbeats", "restarts", "deliveries"
+]
 """Something that a run can make large. A ``batch`` is a number of commands in a row, which gives
-full messages, long conflicts and followers that are far behind. The last three are counts of events
-at one server."""
+full messages, long conflicts and followers that are far behind. A ``backlog`` is one such series
+that only the leader has, and that is too long to propose anew in each run. The last three are
+counts of events at one server."""
 
 
 class AimedSize(NamedTuple):
@@ -48,3 +51,7 @@ class Aim:
     """The share of the runs without any large size."""
     commands: tuple[str, ...] = ()
     """Commands to propose among the usual ones."""
+    unusual_commands: tuple[str, ...] = ()
+    """Commands for runs of their own, which have the `minor_share`."""
+    minor_share: float = 0
+    """The share of those runs, and also that of very long runs, in which every count grows."""

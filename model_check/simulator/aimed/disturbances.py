@@ -61,7 +61,7 @@ class Disturbances(Generic[MessageT]):
         self._run: Run[MessageT] = run
         self._aim = aim
         self._chance = chance
-        self._restart_rate = scale * chance.choice((0, 0, 0.02, 0.08))
+        self._restart_rate = scale * chance.choice((0, 0, 0, 0.02, 0.08, 0.3))
         self._event_rate = scale * chance.choice((0, 0.02, 0.08))
         self._aimed_event_rate = scale * chance.choice((0, 0.05, 0.2))
         self._old_message_rate = scale * chance.choice((0, 0.1, 0.2, 0.4))

@@ -10,6 +10,7 @@ from collections.abc import Collection, Sequence
 from itertools import islice, takewhile
 from random import Random
 
+from model_check.simulator.aimed.leaps import can_leap, leap
 from model_check.simulator.chooser import ChosenMoves
 from model_check.simulator.choosers.candidates import campaign_moves
 from model_check.simulator.choosers.network import delay
@@ -32,6 +33,8 @@ RESTART_SHARE = 0.25
 """The share of the leaderships that a restart ends, although a later term could."""
 KEPT_AT_EACH_END = 2
 """The number of the first and of the last events of a burst whose messages may arrive later."""
+LEAST_LEAP = 70
+"""The length from which the middle of a burst is a leap. Usual batch sizes are checked in full."""
 
 
 def leads(run: Run[MessageT], node: NodeId) -> bool:
@@ -64,6 +67,13 @@ def burst(
     run: Run[MessageT], node: NodeId, events: Sequence[EnvironmentEvent]
 ) -> ChosenMoves[MessageT]:
     """Cause ``events`` at ``node``. Only the messages of the last stay in flight."""
+    middle = events[KEPT_AT_EACH_END:-KEPT_AT_EACH_END]
+    if len(events) >= LEAST_LEAP and len({*middle}) == 1 and can_leap(run, node, middle[0]):
+        yield from burst(run, node, events[:KEPT_AT_EACH_END])
+        yield from holding_back(run)
+        yield leap(run, node, middle[0], len(middle))
+        yield from burst(run, node, events[-KEPT_AT_EACH_END:])
+        return
     for number, event in enumerate(events):
         if KEPT_AT_EACH_END < number <= len(events) - KEPT_AT_EACH_END:
             yield from dropping(run)

@@ -1,13 +1,15 @@
 """Builds the *prefixes* of a search: short runs to a large term, index, or number of events.
 
 `ClusterGrowth.moves_to` elects a leader, commits an entry, and then repeats the cheapest moves that
-raise one quantity. It keeps a copy of the run at each of the last few values. A bug may need some
-preparation before the value is reached, such as an election or a conflict, which raises it further.
+raise one quantity, in bursts as long as it is far away. It keeps a copy of the run at each of the
+last few values. A bug may need some preparation before the value is reached, such as an election or
+a conflict, which raises it further.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
+from functools import partial
 from itertools import islice, takewhile
 from random import Random
 from typing import Generic
@@ -28,7 +30,7 @@ from model_check.simulator.choosers.candidates import campaign_moves
 from model_check.simulator.run import NEW_COMMAND, Run, delivery_of
 from model_check.simulator.servers import MessageT
 from model_check.simulator.stabilize import background_work, stabilizing
-from raft_ref import AppendEntries, HeartbeatTimeout, NodeId, Restart
+from raft_ref import AppendEntries, ElectionTimeout, HeartbeatTimeout, NodeId, Restart
 from raft_ref.event_kinds import EnvironmentEvent
 
 _DISTANCES: Mapping[Quantity, Sequence[int]] = {
@@ -37,6 +39,12 @@ _DISTANCES: Mapping[Quantity, Sequence[int]] = {
 }
 _DISTANCES_OF_COUNTS = 0, 1, 1, 2, 2, 3, 4
 """The distances below the size at which the run is copied, each as often as it should be used."""
+BACKLOG_MARGIN = 10
+"""The excess of the last backlog over the size. The rivals of its leader append entries too."""
+COMMITTED_AT_ONCE = 128
+"""The longest burst while the index grows. Each command may resend all entries of its burst."""
+EVENTS_AT_ONCE = 4_096
+"""The longest burst of other events. A search can stop between two."""
 
 
 class ClusterGrowth(Generic[MessageT]):
@@ -63,40 +71,45 @@ class ClusterGrowth(Generic[MessageT]):
         yield from election(run, self._leader, self._followers, self._chance)
         if not leads(run, self._leader):
             return
-        distances = _DISTANCES.get(size.quantity, _DISTANCES_OF_COUNTS)
+        quantity = size.quantity
+        distances = _DISTANCES.get(quantity, _DISTANCES_OF_COUNTS)
         first_copied = size.value - max(distances)
-        missing = first_copied - self._value(size.quantity) if size.quantity == "index" else 1
-        yield from self._commit(max(missing, 1))
-        if size.quantity not in ("index", "term"):
+        last = size.value + BACKLOG_MARGIN * (quantity == "backlog")
+        yield from self._commit(1)
+        if quantity not in ("index", "term"):
             # An entry that is not committed yet gives a faulty count something to spoil.
             yield from burst(run, self._leader, [NEW_COMMAND])
             yield from holding_back(run)
-        grow = self._growth(size.quantity)
-        while (value := self._value(size.quantity)) <= size.value:
-            if value >= first_copied:
+        grow = self._growth(quantity)
+        while (value := self._value(quantity)) <= last:
+            if first_copied <= value <= size.value:
                 self.below += [run.copy()] * distances.count(size.value - value)
-            yield from grow()
+            yield from grow(min(max(first_copied - value, 1), EVENTS_AT_ONCE))
             yield from dropping(run)
-            if self._value(size.quantity) == value:
+            if self._value(quantity) == value:
                 return
         self.above = run.copy()
 
     def _value(self, quantity: Quantity) -> int:
         states = self._run.states
+        leader = states[self._leader - 1]
         if quantity == "term":
             return max(state.current_term for state in states)
         if quantity == "index":
-            return states[self._leader - 1].log.last_index
+            return leader.log.last_index
+        if quantity == "backlog":
+            return leader.log.last_index - min(state.log.last_index for state in states)
         return self._repetitions
 
-    def _growth(self, quantity: Quantity) -> Callable[[], ChosenMoves[MessageT]]:
-        """Return the function whose moves raise ``quantity`` by one."""
-        growths: dict[Quantity, Callable[[], ChosenMoves[MessageT]]] = {
-            "term": self._enter_next_term,
-            "index": lambda: self._commit(1),
-            "heartbeats": lambda: self._repeat(self._leader, HeartbeatTimeout()),
-            "restarts": lambda: self._repeat(self._step.server, Restart()),
-            "deliveries": self._deliver_again,
+    def _growth(self, quantity: Quantity) -> Callable[[int], ChosenMoves[MessageT]]:
+        """Return the function whose moves raise ``quantity``, at most by its argument."""
+        growths: dict[Quantity, Callable[[int], ChosenMoves[MessageT]]] = {
+            "term": self._raise_term,
+            "index": lambda most: self._commit(min(most, COMMITTED_AT_ONCE)),
+            "backlog": lambda most: burst(self._run, self._leader, [NEW_COMMAND] * most),
+            "heartbeats": partial(self._repeat, self._leader, HeartbeatTimeout()),
+            "restarts": partial(self._repeat, self._step.server, Restart()),
+            "deliveries": lambda _: self._deliver_again(),
         }
         return growths[quantity]
 
@@ -106,6 +119,15 @@ class ClusterGrowth(Generic[MessageT]):
         for follower in self._followers:
             yield from replication(self._run, self._leader, follower)
         yield from holding_back(self._run)
+
+    def _raise_term(self, most: int) -> ChosenMoves[MessageT]:
+        """Enter the next term. If that has needed no message, go on with a burst of timeouts."""
+        run = self._run
+        before = len(run.moves)
+        yield from self._enter_next_term()
+        if all(move.sent_message is None for move in run.moves[before:]):
+            yield from dropping(run)
+            yield from burst(run, self._follower, [ElectionTimeout()] * (most - 1))
 
     def _enter_next_term(self) -> ChosenMoves[MessageT]:
         """Let a follower time out. With pre-votes, it needs answers before it raises its term."""
@@ -117,10 +139,10 @@ class ClusterGrowth(Generic[MessageT]):
         answers = takewhile(lambda _: self._value("term") == term, stabilizing(run, among))
         yield from islice(answers, MOVES_PER_VOTER * len(among))
 
-    def _repeat(self, node: NodeId, event: EnvironmentEvent) -> ChosenMoves[MessageT]:
+    def _repeat(self, node: NodeId, event: EnvironmentEvent, count: int) -> ChosenMoves[MessageT]:
         before = len(self._run.moves)
-        yield from self._run.moves_for(node, event)
-        self._repetitions += len(self._run.moves) > before
+        yield from burst(self._run, node, [event] * count)
+        self._repetitions += count * (len(self._run.moves) > before)
 
     def _deliver_again(self) -> ChosenMoves[MessageT]:
         """Repeat the last message of the aimed kind, if possible one to the aimed server."""

@@ -18,6 +18,7 @@ from typing import Generic
 from model_check.simulator.aimed.disturbances import Disturbances
 from model_check.simulator.aimed.exchanges import (
     burst,
+    dropping,
     election,
     holding_back,
     last_entry,
@@ -36,6 +37,10 @@ MOST_CAMPAIGNS = 3
 """The attempts to elect a server. One that is behind first learns the term, and then wins."""
 FAVOURED = 4
 """The weight of a scenario that is about a suspected rule. Any other has 1."""
+FURTHER_REFUSALS = 1, 2, 3
+"""How often a refusal is repeated, beyond the size of a batch."""
+LEAST_BACKLOG = 8
+"""The lead in entries over all other servers from which the first server has a backlog."""
 
 
 class Scenarios(Generic[MessageT]):
@@ -54,13 +59,18 @@ class Scenarios(Generic[MessageT]):
         self._others = order[1:]
         self._voters = rest[: len(order) // 2]
         self._witnesses = rest[len(order) // 2 :]
+        own, *others = (last_entry(run, node)[1] for node in order)
+        self._has_backlog = leads(run, self._first) and own - max(others) >= LEAST_BACKLOG
+        """Whether the first server begins with entries that take the place of its first batch."""
 
-    def moves(self, rules: Collection[str]) -> ChosenMoves[MessageT]:
-        """Yield the moves of a random scenario, mostly of one that may break these ``rules``."""
+    def moves(self, rules: Collection[str], turn: int | None = None) -> ChosenMoves[MessageT]:
+        """Yield the moves of a random scenario, mostly of one that may break these ``rules``. With
+        the ``turn`` 0, 1, 2 and so on, the scenarios come in order."""
         topics: dict[Callable[[], ChosenMoves[MessageT]], str] = {
             self._conflict: "FOLLOWER|ACK|LOG|UP-TO-DATE|COMMIT-(CONF|CLAIM|STABLE)|APPLY|SNAPSHOT",
             self._lagging_follower: "UP-TO-DATE|APPEND|ACK|RESTART|MONOTONIC|APPLY|SNAPSHOT",
             self._returning_leader: "ACK|COMMIT-(CONFIRMED|CLAIMED|MONOTONIC)|CURRENT-TERM",
+            self._repeated_refusal: "ACK|COMMIT-CONFIRMED|FOLLOWER-SPLICE",
             self._figure_8: "COMMIT-(QUORUM|CURRENT-TERM)|APPEND",
             self._returning_candidate: "ELECT|TERM-STEP-DOWN",
             self._rival_candidates: "VOTE-(ONCE|TRUTHFUL|REQUESTED|GRANT)|RESTART-VOTE",
@@ -70,6 +80,12 @@ class Scenarios(Generic[MessageT]):
         suspected = " ".join(rules)
         weights = [FAVOURED if re.search(topic, suspected) else 1 for topic in topics.values()]
         (scenario,) = self._chance.choices([*topics], weights)
+        in_order = [self._conflict, *topics]  # a conflict has the most endings
+        if self._has_backlog:
+            in_order = [self._conflict, self._conflict, self._lagging_follower, self._figure_8]
+            scenario = self._chance.choice(in_order)
+        if turn is not None:
+            scenario = in_order[turn % len(in_order)]
         if not leads(self._run, self._first):
             yield from self._elect(self._first, self._others)
         yield from scenario()
@@ -118,9 +134,10 @@ class Scenarios(Generic[MessageT]):
         first, second, chance = self._first, self._second, self._chance
         batches = self._batches("common", "old", "new", "old new", "old new", "common new")
         common, old, new = (series in batches for series in ("common", "old", "new"))
-        if common or chance.random() < 0.3:
-            yield from self._propose(first, is_batch=common)
-        yield from self._replicate(first, self._others, is_complete=chance.random() < 0.4)
+        if not self._has_backlog:
+            if common or chance.random() < 0.3:
+                yield from self._propose(first, is_batch=common)
+            yield from self._replicate(first, self._others, is_complete=chance.random() < 0.4)
         yield from self._propose(first, is_batch=old)
         if chance.random() < 0.5:
             yield from self._propose(first)
@@ -141,8 +158,9 @@ class Scenarios(Generic[MessageT]):
         first, second, chance = self._first, self._second, self._chance
         batches = self._batches("common", "missed", "missed", "common missed")
         common, missed = (series in batches for series in ("common", "missed"))
-        yield from self._propose(first, is_batch=common)
-        yield from self._replicate(first, self._others)
+        if not self._has_backlog:
+            yield from self._propose(first, is_batch=common)
+            yield from self._replicate(first, self._others)
         yield from self._propose(first, is_batch=missed)
         yield from self._perhaps_compact(first)
         yield from self._replicate(first, self._voters)
@@ -174,11 +192,34 @@ class Scenarios(Generic[MessageT]):
         yield from self._disturbances.flood(second)
         yield from self._disturbances.flood(first)
 
+    def _repeated_refusal(self) -> ChosenMoves[MessageT]:
+        """The second server's refusal arrives many times. A leader that steps back for each then
+        sends a batch that ends before the follower's log does, with a later commit index."""
+        run, first, second = self._run, self._first, self._second
+        yield from self._propose(first, is_batch=True)
+        yield from self._propose(first, count=3)
+        yield from self._replicate(first, self._others, is_complete=False)
+        yield from self._propose(first, count=1)
+        yield from self._elect(first)
+        yield from self._propose(first, count=1)
+        yield from self._replicate(first, self._voters)
+        yield from holding_back(run)
+        yield from run.moves_for(first, HeartbeatTimeout())
+        for link in ((first, second), (second, first)):
+            yield from map(delivery_of, [sent for sent in run.pending if sent.link == link])
+        # Only a network that may repeat messages keeps the delivered ones.
+        for refusal in [sent for sent in run.delivered[-1:] if sent.link == (second, first)]:
+            for _ in range(self._disturbances.batch + self._chance.choice(FURTHER_REFUSALS)):
+                yield from dropping(run)
+                yield delivery_of(refusal)
+        yield from self._replicate(first, [second])
+
     def _figure_8(self) -> ChosenMoves[MessageT]:
         """Entries of an earlier term reach a majority, and are still overwritten. Their leader then
         returns, and must not count the acknowledgements that it got for them."""
         first, second, chance = self._first, self._second, self._chance
-        yield from self._replicate(first, self._others, is_complete=False)
+        if not self._has_backlog:
+            yield from self._replicate(first, self._others, is_complete=False)
         yield from self._propose(first, is_batch=True)
         yield from self._propose(first, count=2)
         yield from self._elect(second)
