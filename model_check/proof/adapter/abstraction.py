@@ -24,7 +24,14 @@ from model_check.proof.adapter.sampling import samples
 from model_check.proof.adapter.shapes import Generalised, Shape, generalised
 from model_check.proof.adapter.steps import SentMessage, StepResult
 from model_check.proof.interpreter.terms import TRUE, Sym
-from model_check.proof.symbolic.descriptions import Description
+from model_check.proof.symbolic.descriptions import (
+    Address,
+    Compound,
+    Description,
+    Opaque,
+    Subset,
+    kind_of,
+)
 from model_check.proof.symbolic.formulas import unknowns_in
 
 SERVER = "self"
@@ -40,6 +47,15 @@ class LayoutChanged(Exception):
 
 def _name_of(sent: SentMessage) -> str:
     return f"message {sent.kind}"
+
+
+def _with_opaque(value: Description, address: Address) -> Description:
+    if not address:
+        return Opaque(kind_of(value))
+    assert isinstance(value, Compound | Subset)
+    parts = [*value.parts]
+    parts[address[0]] = _with_opaque(parts[address[0]], address[1:])
+    return replace(value, parts=tuple(parts))
 
 
 class Abstraction:
@@ -105,6 +121,14 @@ class Abstraction:
             return []
         route = node, sent.destination
         return self._learnt(_name_of(sent), sent.description, sent.destination, route)
+
+    def stop_following(self, node: int, shape: Shape, address: Address) -> None:
+        """Make the container at an address of a server opaque.
+
+        Raises:
+            LayoutChanged: unless it was so.
+        """
+        self.of_state(node, _with_opaque(shape.description, address))
 
     def has_seen(self, node: int, result: StepResult) -> bool:
         """Whether the shapes of a step's state and messages have been asked for."""

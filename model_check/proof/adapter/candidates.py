@@ -292,13 +292,16 @@ def message_invariant(shape: Shape) -> Invariant:
     tables = [each for each in shape.tables if not _is_of_fields(each.length)]
     chains = [*_of_fields(payload, tables)]
     numbers = [each.term for each in _numbers_in(payload)]
+    for table, (one, other) in product(tables, permutations(_numbers_in(payload), 2)):
+        if table.length not in (one.term, other.term):  # such as an index up to the last entry sent
+            chains.append(_at_most(one, Leaf(other.term + table.length, None)))
     if any(each.term.data.name.endswith("['match_index']") for each in shape.leaves):
         chains += _of_reply(_numbers_in(payload))
     for own in _numbers_in(each for each in shape.leaves if _is_of_fields(each.term)):
         sums = [one + other for one, other in combinations(numbers, 2)]
-        shifted = [each + offset for offset in (0, 1, -1) for each in (*numbers, ZERO)]
+        shifted = [each + offset for offset in (0, 1, -1) for each in (*numbers, ZERO, *sums)]
         # A Raft may have -1 for a term or an index that Figure 2 gives as 0.
-        for term in (*shifted, *sums, *(maximum(each, ZERO) for each in numbers)):
+        for term in (*shifted, *(maximum(each, ZERO) for each in numbers)):
             is_copy = Candidate(own.term.equals(term), defines=(own.term.data, term))
             chains.append([is_copy])
         for other in _numbers_in(payload):

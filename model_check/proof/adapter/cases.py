@@ -29,7 +29,7 @@ from model_check.proof.symbolic.descriptions import (
 )
 from model_check.proof.symbolic.execution import CHANGE_WHILE_SHOWN, RUN, ArbitraryError, Path
 from model_check.proof.symbolic.formulas import Replacer, unknown, unknowns_in
-from model_check.proof.symbolic.heap import built
+from model_check.proof.symbolic.heap import built, built_as_input
 
 _Key = TypeVar("_Key")
 _Result = TypeVar("_Result")
@@ -110,7 +110,7 @@ def step_paths(subject: Subject, case: Case, defined: Replacer, assumed: Sym) ->
     scope = case.shape.signature, case.arrival and case.arrival.shape.signature
 
     def step() -> Any:
-        return take_step(subject, built(state), case.event, *map(built, arguments))
+        return take_step(subject, built_as_input(state), case.event, *map(built, arguments))
 
     return _paths(assumed, step, scope)
 

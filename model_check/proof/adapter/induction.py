@@ -168,6 +168,8 @@ class Induction:
             is_known = is_usual or id(path) in self._possible
             if is_known or self.prover.is_possible(assumed, conditions):
                 self._possible[id(path)] = path
+                if isinstance(path.error, Refused) and path.error.address:
+                    self.abstraction.stop_following(case.node, case.shape, path.error.address)
                 self._stop_if_refused(path, assumed, conditions)
                 transition = Transition(case, path, conditions, message)
                 self.transitions.append(transition)

@@ -282,8 +282,10 @@ class Layout:
             own.some_member = members[0]
         own.is_by_server |= any(self.names.node_of(each) for each in value.keys[:1])
         own.is_sorted &= own.holds_only_servers and is_list(value) and members == sorted(members)  # type: ignore[type-var]
-        is_by_length = is_list(value) and not own.holds_only_servers
-        own.by_owner[sighting.owner].add(len(members) if is_by_length else (*members,))
+        own.by_owner[sighting.owner].add((*members,))
+        if is_list(value) and not own.holds_only_servers:  # then only its length counts
+            for owner, seen in own.by_owner.items():
+                own.by_owner[owner] = {len(it) if type(it) is tuple else it for it in seen}
         if not self._is_settled and own.example is None:
             own.example = resolved(value, sighting.root)
 

@@ -5,7 +5,7 @@ Numbers, flags and lists that depend on unknowns are *stand-ins*. Code that migh
 without being followed is refused.
 
 - `importing` has each module rewritten, by `rewriting`, `expressions` and `variables`. The new code
-  calls `hooks`.
+  calls `hooks`, among them those for `patterns`.
 - `execution` explores the paths. `prover` decides which are possible, and `solver` finds examples.
   Both use the `instances` of quantifiers over the terms of `formulas`.
 - `stand_ins` has the base of all stand-ins, and that of data whose content is not followed. The
@@ -15,6 +15,6 @@ without being followed is refused.
   length.
 - `calls` decides what a call runs. `classes` redirects the calls that Python makes itself.
 - `library` lists the models of Python's library. They are in `built_ins`, `operations`, `texts`,
-  and the `python_models` and `python_objects` with their `primitives`.
+  and the `python_models`, `python_objects` and `python_containers` with their `primitives`.
 - `concrete` makes plain values from a solver's example, and compares them with a description.
 """

@@ -8,6 +8,7 @@ each of its paths (`Snapshot`), and what the path has changed is kept as an `Out
 from __future__ import annotations
 
 import gc
+from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
@@ -27,7 +28,7 @@ from model_check.proof.symbolic.descriptions import (
 from model_check.proof.symbolic.execution import RUN, Interruption, Path, Place, note_traceback
 from model_check.proof.symbolic.heap import Builder, Describer
 from model_check.proof.symbolic.objects import Contents, contents, fill, is_value_kind
-from model_check.proof.symbolic.stand_ins import StandIn, Store, SubsetStore
+from model_check.proof.symbolic.stand_ins import ListStore, StandIn, Store, SubsetStore
 
 _VIEWS: tuple[type, ...] = (type({}.keys()), type({}.values()), type({}.items()))
 _RESULT = (-1,)
@@ -71,14 +72,19 @@ def _contents(thing: Any) -> Contents | None:
 class Snapshot:
     """The mutable objects that can be reached from some roots, and what they hold now."""
 
-    def __init__(self, *roots: object) -> None:
+    def __init__(self, *roots: object, earlier: Snapshot | None = None) -> None:
+        """A list that was made since an ``earlier`` snapshot, and that has only one holder, counts
+        as a part of that. So a loop may put a new list in its place in each iteration."""
         self.objects: list[Any] = []
         self._contents: list[Contents] = []
         self._iterators: set[int] = set()
         seen: dict[int, object] = {}
         waiting: list[Any] = [*roots]
+        references: Counter[int] = Counter()
         while waiting:
             thing = waiting.pop()
+            if earlier:
+                references[id(thing)] += 1
             kind = type(thing)
             if kind in ATOMS or id(thing) in seen or id(thing) in RUN.shared or _is_leaf(kind):
                 continue
@@ -87,6 +93,19 @@ class Snapshot:
         self._addresses: dict[int, Address] = {
             id(each): (number,) for number, each in enumerate(self.objects)
         }
+        self.holders: set[int] = set()
+        """The numbers of the objects that have such a list. A path must `install` them anew."""
+        if earlier:
+            self._find_holders({it for it, count in references.items() if count == 1}, earlier)
+
+    def _find_holders(self, unshared: set[int], earlier: Snapshot) -> None:
+        new = (unshared & self._addresses.keys()) - {*map(id, earlier.objects)}
+        for number, found in enumerate(self._contents):
+            if id(self.objects[number]) in earlier._addresses:
+                for part in found.values:
+                    if id(part) in new and issubclass(type(part), ListStore):
+                        del self._addresses[id(part)]
+                        self.holders.add(number)
 
     def _add(self, thing: Any) -> Sequence[Any]:
         """Take note of an object, and return its parts."""

@@ -16,7 +16,7 @@ from typing import Any
 
 from model_check.proof.interpreter.terms import term_of
 from model_check.proof.symbolic import encodings, operations
-from model_check.proof.symbolic.encodings import REPR
+from model_check.proof.symbolic.encodings import REPR, Encoded
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.heap import is_constant
 from model_check.proof.symbolic.iteration import (
@@ -55,6 +55,8 @@ def _length(value: Any) -> Any:
         return value.size()
     if type(value) is Choice:
         value = value.decided()
+    if type(value) is Encoded:
+        return any_integer(int(bool(value)))
     if is_stand_in(value) and type(value) is not Number:
         return any_integer(0)
     if type(getattr(type(value), "__len__", None)) is not types.FunctionType:
@@ -104,7 +106,7 @@ _EXAMPLES: dict[type, object] = {Generated: (each for each in range(0)), Symboli
 def _type(value: Any, *others: Any) -> Any:
     if others or (type(value) is Unknown and value.kind is None):
         Unknown().refuse()
-    is_model = is_stand_in(value) or type(value) is indexed_dict()
+    is_model = is_stand_in(value) or type(value) in (indexed_dict(), RUN.models.ListedSet)
     return value.__class__ if is_model else type(_EXAMPLES.get(type(value), value))
 
 
@@ -152,11 +154,11 @@ def _to_sequence(kind: type, values: Any = ()) -> Any:
 
 
 def _to_set(kind: type, values: Any = ()) -> Any:
-    if type(values) in (tuple, set, frozenset):
+    if type(values) in (set, frozenset):
         return kind(values)
     if (subset := undecided(values)) is not None:
         return subset.converted(kind)
-    return Unknown(set) if type(values) is Unknown else kind(RUN.models.to_set(values))
+    return Unknown(set) if type(values) is Unknown else RUN.models.to_set(values, kind)
 
 
 def _to_dict(kind: Any, values: Any = (), /, **keywords: Any) -> Any:

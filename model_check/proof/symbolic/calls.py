@@ -95,6 +95,8 @@ def call_with_items(function: Any, /, *items: Any, **keywords: Any) -> Any:
         return function(*items, **keywords)
     is_method = type(function) is MethodType
     own = function.__func__ if is_method else function
+    if type(own) is partial and own.func is _modelled:
+        _, own = own.args
     takes_rows = (
         is_rewritten(own)
         and own.__code__.co_name != "<lambda>"
@@ -201,6 +203,8 @@ def _of_method(method: Any, owner: Any) -> Any:
     name = method.__name__
     if name in ("__setattr__", "__delattr__"):
         return partial(library.models()[getattr(object, name)], owner)
+    if name == "__subclasses__":
+        return lambda: wrapped(method())
     if name == "fromkeys":
         return lambda keys, *value: method(RUN.models.to_list(keys), *value)
     if isinstance(owner, _CONTAINERS):

@@ -47,6 +47,8 @@ class Refused(Interruption):
         self.what = what
         self.remedy = remedy
         self.place = place
+        self.address: tuple[int, ...] | None = None
+        """That of a container among the `inputs` which has got a key of unknown content."""
 
 
 class Abandoned(Interruption):
@@ -137,6 +139,9 @@ class Execution:
         """Whether a server is being made. Its constructor may still configure shared objects."""
         self.written: list[object] = []
         """The shared objects that constructors have changed."""
+        self.inputs: dict[tuple[int, ...], object] = {}
+        """By address, the objects with which the path has begun."""
+        self.last_written: object = None
         self.statements = 0
         self.effort = 0
         """The new questions that loops have asked the solver in this call of `paths`."""
@@ -357,6 +362,7 @@ class Execution:
                     "Keep all that changes in the server's own objects, such as `self`.",
                 )
             self.written.append(thing)
+        self.last_written = thing
         return thing
 
     @contextmanager

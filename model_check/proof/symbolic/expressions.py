@@ -82,6 +82,18 @@ def _keeps_its_variable(node: _Comprehension) -> bool:
     return False
 
 
+def _opened(node: ast.MatchSequence | ast.MatchMapping) -> ast.pattern:
+    """The form of a pattern for a value that is `patterns.Open`."""
+    parts = [*node.patterns]
+    if isinstance(node, ast.MatchMapping) and node.rest:
+        parts.append(ast.MatchStar(node.rest))
+    star = "".join(str(place) for place, it in enumerate(parts) if type(it) is ast.MatchStar)
+    name = f"{'list' if isinstance(node, ast.MatchSequence) else 'dict'}_{len(parts)}_{star}"
+    plain = [ast.MatchAs(None, it.name) if type(it) is ast.MatchStar else it for it in parts]
+    inner = ast.MatchClass(hook_value("anything"), [], [name], [ast.MatchSequence(plain)])
+    return ast.MatchClass(hook_value("Open"), [], ["__parts__"], [inner])
+
+
 class ExpressionRewriter:
     """Rewrites the expressions of one function."""
 
@@ -99,13 +111,15 @@ class ExpressionRewriter:
             return mapped(node, self.visit)
         return ast.copy_location(rewrite(node), node)
 
-    def for_target(self, target: ast.expr, value: ast.expr) -> ast.expr:
-        """A rewritten value, as it is assigned to a target."""
+    def assignment(self, target: ast.expr, value: ast.expr) -> tuple[ast.expr, ast.expr]:
+        """The rewritten form of a target, and a rewritten value as it is assigned to that."""
         if not isinstance(target, ast.Tuple | ast.List):
-            return value
-        if any(isinstance(each, ast.Starred) for each in target.elts):
-            return hook("native", value)
-        return hook("unpacked", value, ast.Constant(len(target.elts)))
+            return self.visit(target), value
+        kinds = [*map(type, target.elts)]
+        star = kinds.index(ast.Starred) if ast.Starred in kinds else None
+        parts = [self.visit(it.value if type(it) is ast.Starred else it) for it in target.elts]
+        counts = ast.Constant(len(parts)), ast.Constant(star)
+        return ast.Tuple(parts, ast.Store()), hook("unpacked", value, *counts)
 
     def pattern(self, node: Any) -> Any:
         """The rewritten form of a pattern."""
@@ -116,9 +130,11 @@ class ExpressionRewriter:
         own = mapped(
             node, lambda each: self.pattern(each) if isinstance(each, ast.pattern) else each
         )
-        if not isinstance(node, ast.MatchSequence | ast.MatchMapping | ast.MatchClass):
-            return own
-        return ast.copy_location(ast.MatchClass(hook_value("Followed"), [own], [], []), node)
+        if isinstance(own, ast.MatchClass):
+            own = ast.MatchClass(hook_value("Followed"), [own], [], [])
+        elif isinstance(own, ast.MatchSequence | ast.MatchMapping):
+            own = ast.MatchOr([_opened(own), ast.MatchClass(hook_value("Counted"), [own], [], [])])
+        return ast.copy_location(own, node)
 
     # --- one method for each kind of expression, by its name --------------------------------------
 
@@ -229,8 +245,8 @@ class ExpressionRewriter:
             for test in reversed(clause.ifs):
                 result = ast.IfExp(self.visit(test), result, ast.Constant(None))
             # Only a comprehension can assign to a target within an expression.
-            single = ast.Tuple([self.for_target(clause.target, load("__element__"))], ast.Load())
-            binding = ast.comprehension(self.visit(clause.target), single, [], 0)
+            target, value = self.assignment(clause.target, load("__element__"))
+            binding = ast.comprehension(target, ast.Tuple([value], ast.Load()), [], 0)
             body = ast.Subscript(ast.ListComp(result, [binding]), ast.Constant(0), ast.Load())
             is_first = clause is node.generators[0]
             source = load("__source__") if is_first else self.visit(clause.iter)

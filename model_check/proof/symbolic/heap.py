@@ -167,7 +167,7 @@ class Builder:
 
     def __init__(self, known: dict[Address, Any] | None = None, *, freezes: bool = False) -> None:
         """``known`` has objects by their addresses."""
-        self._known = dict(known or {})
+        self.known = dict(known or {})
         self._freezes = freezes
 
     def build(self, value: Description, address: Address = ()) -> Any:
@@ -182,12 +182,12 @@ class Builder:
             case OneOf():
                 return choice(value)
             case Opaque():
-                self._known[address] = Unknown(value.kind, value.origin)
-                return self._known[address]
+                self.known[address] = Unknown(value.kind, value.origin)
+                return self.known[address]
             case Reference():
-                return self._known[value.address]
+                return self.known[value.address]
             case Subset():
-                thing = self._known[address] = Store.classes["subset"](value.kind)
+                thing = self.known[address] = Store.classes["subset"](value.kind)
                 self.refill(thing, value, address)
                 return thing
             case _:
@@ -198,7 +198,7 @@ class Builder:
             return Store.classes["encoded"](value.kind, value.parts[0])
         if is_value_kind(value.kind):
             return assembled(value.kind, value.keys, self._all(value.parts, address))
-        thing = self._known[address] = blank(value.kind)
+        thing = self.known[address] = blank(value.kind)
         self.refill(thing, value, address)
         return thing
 
@@ -225,6 +225,13 @@ class Builder:
 def built(value: Description) -> Any:
     """A new value with this description."""
     return Builder().build(value)
+
+
+def built_as_input(value: Description) -> Any:
+    """A new value with this description, whose objects become the `Execution.inputs`."""
+    builder = Builder()
+    RUN.inputs = builder.known
+    return builder.build(value)
 
 
 def as_row(element: object) -> Rows:

@@ -32,15 +32,27 @@ from model_check.proof.symbolic.operations import (
     item,
     new_set,
     spliced,
-    unpacked,
     writable,
 )
+from model_check.proof.symbolic.patterns import (
+    Counted,
+    Followed,
+    IsFalse,
+    IsNone,
+    IsTrue,
+    Open,
+    unpacked,
+)
 from model_check.proof.symbolic.primitives import is_caught
-from model_check.proof.symbolic.stand_ins import Unknown
-from model_check.proof.symbolic.subsets import SymbolicSubset
 from model_check.proof.symbolic.texts import formatted, modulo
 
 __all__ = [
+    "Counted",
+    "Followed",
+    "IsFalse",
+    "IsNone",
+    "IsTrue",
+    "Open",
     "Producer",
     "attribute",
     "attributes",
@@ -66,6 +78,7 @@ BREAK = Signal.BREAK
 run = RUN
 new_slice = slice
 class_of = type
+anything = object
 module_names = globals
 LOADED: list[Callable[[dict[str, Any]], None]] = []
 """Each gets the globals of every module that is rewritten, once that has run."""
@@ -156,33 +169,3 @@ def loaded(names: dict[str, Any]) -> None:
             prepare_class(value)
     for listener in LOADED:
         listener(names)
-
-
-class _Testing(type):
-    """The class of the classes below, for which `isinstance` calls ``test``."""
-
-    def __instancecheck__(cls, value: object) -> bool:
-        return bool(cls.test(value))  # type: ignore[attr-defined]
-
-
-class Followed(int, metaclass=_Testing):
-    """The pattern ``Followed(p)`` matches what p does, and refuses a value whose content is not
-    followed. Python would silently not match that. A subclass of `int` matches its subject itself.
-    """
-
-    @staticmethod
-    def test(value: Any) -> bool:
-        """Refuse a value whose structure is not known."""
-        is_container = type(value) is SymbolicSubset and value.kind in (list, dict)
-        if is_container or (type(value) is Unknown and value.kind not in (str, float, bytes)):
-            value.refuse()
-        return True
-
-
-def _singleton(constant: object) -> type:
-    test = staticmethod(lambda value: identical(value, constant))
-    return _Testing(f"Is{constant}", (), {"test": test})
-
-
-IsNone, IsTrue, IsFalse = map(_singleton, (None, True, False))
-"""The patterns ``None``, ``True`` and ``False``, which Python tests with ``is``."""

@@ -61,6 +61,7 @@ def rewrite_imports() -> None:
     setattr(builtins, hooks.NAME, hooks)
     sys.dont_write_bytecode = True
     _own_module("python_objects")
+    _own_module("python_containers")
     RUN.models = _own_module("python_models")
 
     for name in [each for each in sys.modules if each.partition(".")[0] == "raft_ref"]:

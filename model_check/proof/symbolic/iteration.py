@@ -35,6 +35,7 @@ LONGEST_UNROLLED = 9
 """A known range that is longer is summarised too, since each iteration may add paths."""
 MOST_UNDETERMINED = 2
 """A ``while`` loop is summarised after more iterations than this have had several paths."""
+ANY_ORDER = "No step depends on the order of a set's members."
 
 _IN_ORDER = frozenset(range(8))
 """A set of such numbers has them in ascending order."""
@@ -200,7 +201,7 @@ def each(iterable: Any, body: Body) -> Any:
         if iterator is not iterable:
             return each(iterator, body)
     if kind in (set, frozenset) and not all(each in _IN_ORDER for each in iterable):
-        RUN.assumptions["No step depends on the order of a set's members."] = None
+        RUN.assumptions[ANY_ORDER] = None
     require_restorable(iterable)
     return _each_known(iterable, body)
 

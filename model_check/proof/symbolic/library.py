@@ -131,6 +131,16 @@ def _decoding(encoding: Encoding, function: Callable[..., Any], text: Any, *_: o
     return on_known_values(function, text)
 
 
+def _bytes(*arguments: Any, **keywords: Any) -> Any:
+    value, *codec = arguments or (b"",)
+    if type(value) in (Encoded, Choice) or value in (RUN.sampled_texts if codec else ()):
+        if value.__class__ is str and (codec or keywords):
+            return RUN.models.called(value.encode, *codec, **keywords)
+        if value.__class__ is bytes and not (codec or keywords):
+            return value
+    return on_known_values(bytes, *arguments, **keywords)
+
+
 def _base64(data: Any) -> Any:
     return Encoded(BASE64, data.description()) if is_stand_in(data) else base64.b64encode(data)
 
@@ -206,6 +216,7 @@ def models() -> dict[Any, Callable[..., Any]]:
         ast.literal_eval: partial(_decoding, REPR, ast.literal_eval),
         base64.b64encode: _base64,
         base64.b64decode: partial(_decoding, BASE64, base64.b64decode),
+        bytes: _bytes,
         bytes.fromhex: partial(_decoding, HEX, bytes.fromhex),
         random.randint: _random_between,
         random.randrange: _random_in_range,
@@ -223,7 +234,6 @@ def models() -> dict[Any, Callable[..., Any]]:
         hex,
         bin,
         pow,
-        bytes,
         datetime.timedelta,
     )
     found |= {each: partial(on_known_values, each) for each in pure}

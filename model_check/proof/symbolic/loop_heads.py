@@ -170,8 +170,8 @@ class Head:
         )
 
     def changes(self) -> dict[int, Description]:
-        """The content of each object of the snapshot that has a variable."""
-        numbers = {address[0] for address in self.variables}
+        """The content of each object of the snapshot that has a variable, or holds a list."""
+        numbers = {address[0] for address in self.variables} | self._snapshot.holders
         return {number: self._at(self._first_of(number), (number,)) for number in numbers}
 
     def facts(self) -> Iterator[Sym]:

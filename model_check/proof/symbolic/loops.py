@@ -67,10 +67,11 @@ def run_loop(iteration: Callable[[Sym], Any], count: Sym | None = None) -> Any:
     """Call ``iteration`` with 0, 1, 2, ..., until it returns a value other than None, or has been
     called ``count`` times. Return that value; or None, also for `Signal.DONE`."""
     done = ZERO
+    snapshot = None
     for number in range(MOST_PHASES):
         if RUN.effort > MOST_EFFORT:
             _refuse_loop()
-        snapshot = Snapshot(iteration)
+        snapshot = Snapshot(iteration, earlier=snapshot)
         phase = _Phase(snapshot, iteration, done, count, is_strict=number < STRICT_PHASES)
         outcomes, length = RUN.recorded(phase.summary)
         signal = snapshot.continue_with(chosen(outcomes))

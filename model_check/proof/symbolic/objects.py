@@ -108,7 +108,7 @@ def _slots(kind: type) -> dict[str, MemberDescriptorType]:
 
 
 def indexed_dict() -> Any:
-    """The class `python_objects.IndexedDict`, as it was rewritten; None before any code was."""
+    """The class `python_containers.IndexedDict`, as it was rewritten; None before any code was."""
     return RUN.models and RUN.models.IndexedDict
 
 

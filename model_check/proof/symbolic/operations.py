@@ -28,7 +28,7 @@ from model_check.proof.symbolic.lists import SymbolicList
 from model_check.proof.symbolic.objects import contents, is_transparent, is_value_kind
 from model_check.proof.symbolic.sameness import may_be_same
 from model_check.proof.symbolic.scalars import Choice, Number, decided, index_term
-from model_check.proof.symbolic.stand_ins import CONTAINERS, StandIn, Unknown, may_raise
+from model_check.proof.symbolic.stand_ins import CONTAINERS, StandIn, Unknown
 from model_check.proof.symbolic.subsets import SymbolicSubset, real, undecided
 
 MISSING = object()
@@ -209,21 +209,6 @@ def new_set(*parts: Any) -> Any:
         subset = undecided(part)
         result = result | (subset.converted(set) if subset is not None else RUN.models.to_set(part))
     return result
-
-
-def unpacked(value: Any, count: int) -> Any:
-    """A value that is assigned to ``count`` targets."""
-    if type(value) is tuple:
-        return value
-    if type(value) is Unknown:
-        may_raise()
-        return [Unknown() for _ in range(count)]
-    if type(value) is SymbolicList and not value.is_known:
-        if not RUN.decide(value.length.equals(count)):
-            raise ValueError(f"the number of values to unpack is not {count}")
-        return [value[place] for place in range(count)]
-    require_restorable(value)
-    return as_generated(value)
 
 
 def attributes(thing: Any) -> Any:

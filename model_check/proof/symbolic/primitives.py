@@ -10,7 +10,7 @@ from model_check.proof.symbolic.arithmetic import greater, lesser
 from model_check.proof.symbolic.descriptions import ATOMS
 from model_check.proof.symbolic.encodings import convert_text
 from model_check.proof.symbolic.execution import RUN, Abandoned, ArbitraryError, Interruption
-from model_check.proof.symbolic.iteration import Generated, SymbolicRange
+from model_check.proof.symbolic.iteration import ANY_ORDER, Generated, SymbolicRange
 from model_check.proof.symbolic.lists import SymbolicList
 from model_check.proof.symbolic.operations import is_stand_in
 from model_check.proof.symbolic.scalars import Number, any_integer, index_term, number
@@ -28,6 +28,11 @@ def are_integers(*values: object) -> bool:
 def is_known(*values: object) -> bool:
     """Whether none of the values is a stand-in."""
     return not any(map(is_stand_in, values))
+
+
+def is_of_class(value: object, kind: type) -> bool:
+    """Whether a value has a class, whatever class it stands for."""
+    return type(value) is kind
 
 
 def is_scalar(value: object) -> bool:
@@ -67,8 +72,35 @@ def refuse_indexed_dict() -> NoReturn:
 
 
 def has_known_length(values: Any) -> bool:
-    """Whether the length of a list is known."""
-    return bool(values.is_known)
+    """Whether the length of a list or a tuple is known."""
+    return type(values) is not SymbolicList or values.is_known
+
+
+def refuse_ragged_rows() -> NoReturn:
+    """Refuse ``zip(*rows)`` for any number of rows that may differ in length."""
+    RUN.refuse("`zip` of any number of different lists", "Use a comprehension for each column.")
+
+
+def as_real_set(values: Any, kind: type) -> Any:
+    """The set of a list's elements, with a path for each; None if there is no end to those."""
+    if not values.is_known:
+        return None
+    members = []
+    for each in values.items:
+        members.append(each.decided() if type(each) is Number else each)
+        if members[-1] is None and each is not None:
+            return None
+    return kind(members)
+
+
+def assume_no_order() -> None:
+    """Note that the code iterates over a set."""
+    RUN.assumptions[ANY_ORDER] = None
+
+
+def refuse_listed_set() -> NoReturn:
+    """Refuse an operation that `ListedSet` lacks."""
+    RUN.refuse("this use of a set of terms, indexes or entries", "Collect them in a list.")
 
 
 def keys_left(subset: Any) -> Any:

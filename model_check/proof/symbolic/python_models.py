@@ -2,7 +2,7 @@
 
 This module is rewritten as the user's code is. So these loops are summarised like any other, and a
 ``key`` or a generator that they get runs symbolically. `library` says which function each stands
-for. It finds the classes of `python_objects` here too.
+for. It finds the classes of `python_objects` and `python_containers` here too.
 """
 
 from __future__ import annotations
@@ -12,16 +12,13 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
 from model_check.proof.symbolic import primitives
-from model_check.proof.symbolic.python_objects import (
-    Count,
-    Event,
+from model_check.proof.symbolic.python_containers import (
     IndexedDict,
-    Lock,
-    Queue,
-    Random,
+    ListedSet,
     SubsetView,
-    Suppress,
+    members_of,
 )
+from model_check.proof.symbolic.python_objects import Count, Event, Lock, Queue, Random, Suppress
 
 __all__ = ["Count", "Event", "IndexedDict", "Lock", "Queue", "Random", "SubsetView", "Suppress"]
 
@@ -71,12 +68,11 @@ def _read_ahead(values: Iterable[Any]) -> Any:
     return elements
 
 
-def to_set(values: Iterable[Any]) -> Any:
-    """`set`."""
-    result = set()
-    for value in values:
-        result.add(value)
-    return result
+def to_set(values: Iterable[Any], kind: type = set) -> Any:
+    """`set` and `frozenset`."""
+    elements = to_list(members_of(values))
+    members = primitives.as_real_set(elements, kind)
+    return ListedSet(elements, kind) if members is None else members
 
 
 def to_dict(pairs: Iterable[Any]) -> Any:
@@ -152,8 +148,10 @@ def reduced(function: Callable[..., Any], values: Iterable[Any], result: Any = _
 
 
 def _extreme(arguments: Any, key: Any, default: Any, *, is_greatest: bool) -> Any:
+    values = arguments[0] if len(arguments) == 1 else arguments
+    values = members_of(values) if key is None else values
     best = _NOTHING
-    for value in arguments[0] if len(arguments) == 1 else arguments:
+    for value in values:
         if best is _NOTHING:
             best = value
         elif key is None and primitives.are_integers(best, value):
@@ -277,6 +275,9 @@ def enumerated(iterable: Iterable[Any], start: int = 0) -> Iterator[Any]:
 
 def zipped(*iterables: Any, strict: bool = False) -> Iterator[Any]:
     """`zip`."""
+    if not primitives.has_known_length(iterables):
+        yield from _columns_of(iterables)
+        return
     columns = [it if primitives.is_indexed(it) else _read_ahead(it) for it in iterables]
     lengths = [len(each) for each in columns if not isinstance(each, Count)]
     for position in range(min(lengths)):
@@ -285,6 +286,15 @@ def zipped(*iterables: Any, strict: bool = False) -> Iterator[Any]:
             primitives.refuse_changed_list()
     if strict and min(lengths) != max(lengths):
         raise ValueError("the arguments of zip() have different lengths")
+
+
+def _columns_of(rows: Any) -> Iterator[Any]:
+    """``zip(*rows)`` for any number of records."""
+    width = len(rows[0]) if rows else 0
+    if not all_of(isinstance(row, list | tuple) and len(row) == width for row in rows):
+        primitives.refuse_ragged_rows()
+    for position in range(width):
+        yield tuple([row[position] for row in rows])
 
 
 def mapped(function: Callable[..., Any], *iterables: Any) -> Iterator[Any]:

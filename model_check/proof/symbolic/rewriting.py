@@ -138,13 +138,14 @@ class _FunctionRewriter:
             return [ast.Expr(unsupported("a coroutine", remedy))]
         context = _Context(frozenset(captured(node.body) | self._nonlocals))
         body = self._block(node.body, context)
+        head: list[ast.stmt] = []
+        if rest := node.args.vararg:  # `call_with_items` may have put rows into it
+            head.append(ast.Assign([store(rest.arg)], hook("new_tuple", load(rest.arg))))
         if not self._emits:
-            if rest := node.args.vararg:  # `call_with_items` may have put rows into it
-                body.insert(0, ast.Assign([store(rest.arg)], hook("new_tuple", load(rest.arg))))
-            return body
+            return [*head, *body]
         parameters = {each.arg for each in ast.walk(node.args) if isinstance(each, ast.arg)}
         producer = self._function(PRODUCER, [_EMIT], node.body, parameters | self._nonlocals, body)
-        return [producer, ast.Expr(ast.Yield(hook("Producer", load(PRODUCER))))]
+        return [*head, producer, ast.Expr(ast.Yield(hook("Producer", load(PRODUCER))))]
 
     def _function(
         self,
@@ -234,7 +235,9 @@ class _FunctionRewriter:
         return [self._assignment(node.targets, self._expression.visit(node.value))]
 
     def _assignment(self, targets: list[ast.expr], value: ast.expr) -> ast.stmt:
-        value = self._expression.for_target(targets[0], value) if len(targets) == 1 else value
+        if len(targets) == 1:
+            target, value = self._expression.assignment(targets[0], value)
+            return ast.Assign([target], value)
         return ast.Assign([self._expression.visit(each) for each in targets], value)
 
     def _annassign(self, node: ast.AnnAssign, _: _Context) -> list[ast.stmt]:

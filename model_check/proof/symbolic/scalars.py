@@ -346,7 +346,7 @@ class Choice(StandIn):
 
     def __hash__(self) -> int:
         value = self.decided()
-        return Unknown().refuse() if type(value) is Choice else hash(value)
+        return hash(Unknown() if type(value) is Choice else value)
 
     def __getattr__(self, name: str) -> Any:
         if name.startswith("__") and name not in ("__name__", "__qualname__"):

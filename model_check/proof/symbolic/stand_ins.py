@@ -13,7 +13,7 @@ from functools import partial
 from typing import Any, ClassVar, NoReturn
 
 from model_check.proof.symbolic.descriptions import Description, Opaque
-from model_check.proof.symbolic.execution import RUN, ArbitraryError, Place
+from model_check.proof.symbolic.execution import RUN, ArbitraryError, Place, Refused
 
 ARITHMETIC = ("add", "sub", "mul", "truediv", "floordiv", "mod", "pow")
 BITWISE = ("and", "or", "xor", "lshift", "rshift")
@@ -166,7 +166,14 @@ class Unknown(StandIn):
             self.refuse()
         return self if self.kind in CONTAINERS else self._combined(other)
 
-    __hash__ = StandIn.__hash__
+    def __hash__(self) -> int:
+        try:
+            self.refuse()
+        except Refused as refusal:
+            if type(RUN.last_written) in CONTAINERS:
+                found = (it for it, thing in RUN.inputs.items() if thing is RUN.last_written)
+                refusal.address = next(found, None)
+            raise
 
 
 def require_no_function(*values: object) -> None:

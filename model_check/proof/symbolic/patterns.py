@@ -1,0 +1,117 @@
+"""Takes stand-ins apart, for an assignment to several targets and for a ``match``.
+
+Python runs a pattern in C, and asks only `isinstance` and `getattr` of the classes in it. So
+`expressions` wraps each pattern in the classes of this module.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+from model_check.proof.symbolic.execution import RUN
+from model_check.proof.symbolic.iteration import as_generated, require_restorable
+from model_check.proof.symbolic.lists import SymbolicList, sequence
+from model_check.proof.symbolic.operations import identical, spliced
+from model_check.proof.symbolic.scalars import number
+from model_check.proof.symbolic.stand_ins import Unknown, define, may_raise
+from model_check.proof.symbolic.subsets import SymbolicSubset
+
+
+def unpacked(value: Any, count: int, star: int | None) -> Any:
+    """The values for ``count`` targets. That at the position ``star`` takes a list of the rest."""
+    if type(value) is Unknown:
+        may_raise()
+        return _unknown_parts(count, star, list)
+    if star is None and (type(value) is not SymbolicList or value.is_known):
+        require_restorable(value)
+        return as_generated(value)
+    if (parts := _parts_of_list(sequence(spliced(value)), count, star)) is None:
+        raise ValueError(f"the number of values to unpack does not fit {count} targets")
+    return parts
+
+
+def _unknown_parts(count: int, star: int | None, rest: type) -> tuple[Any, ...]:
+    return tuple(Unknown(rest if place == star else None) for place in range(count))
+
+
+def _parts_of_list(values: SymbolicList, count: int, star: int | None) -> tuple[Any, ...] | None:
+    """The parts for `unpacked`; None if the length of the list does not fit."""
+    length = values.length
+    if not RUN.decide(length.equals(count) if star is None else length >= count - 1):
+        return None
+    if star is None:
+        return tuple(values[place] for place in range(count))
+    end = number(length - (count - 1 - star))
+    before = [values[place] for place in range(star)]
+    after = [values[end + place] for place in range(count - 1 - star)]
+    return *before, sequence(values.items)[star:end], *after
+
+
+class _Parts:
+    """The parts of an `Open` value. For a pattern with n parts, of which that at position s takes
+    the rest, they are the attribute ``list_n_s`` or ``dict_n_s``; None if it does not match."""
+
+    def __init__(self, value: Any) -> None:
+        self._value = value
+
+    def __getattr__(self, name: str) -> tuple[Any, ...] | None:
+        kind, number_of_parts, position = name.split("_")
+        count, star = int(number_of_parts), int(position) if position else None
+        if type(self._value) is SymbolicList:
+            return _parts_of_list(self._value, count, star) if kind == "list" else None
+        rest = list if kind == "list" else dict
+        return _unknown_parts(count, star, rest) if RUN.guess() else None
+
+
+define(Unknown, ("parts",), lambda _: property(_Parts))  # type: ignore[arg-type, return-value]
+define(SymbolicList, ("parts",), lambda _: property(_Parts))  # type: ignore[arg-type, return-value]
+
+
+class _Testing(type):
+    """The class of the classes below, for which `isinstance` calls ``test``."""
+
+    def __instancecheck__(cls, value: object) -> bool:
+        return bool(cls.test(value))  # type: ignore[attr-defined]
+
+
+class Open(metaclass=_Testing):
+    """The pattern for a value whose parts Python cannot count. They are its ``__parts__``."""
+
+    @staticmethod
+    def test(value: Any) -> bool:
+        """Whether a value is a list of unknown length, or may be any container."""
+        if type(value) is Unknown:
+            return value.kind not in (str, float, bytes)
+        return type(value) is SymbolicList and not value.is_known
+
+
+class Counted(int, metaclass=_Testing):
+    """The pattern ``Counted(p)`` matches what the pattern p of a sequence or a mapping does, unless
+    the value is `Open`. A subclass of `int` matches its subject itself."""
+
+    @staticmethod
+    def test(value: Any) -> bool:
+        """Whether Python can take a value apart."""
+        return not Open.test(value) and Followed.test(value)
+
+
+class Followed(int, metaclass=_Testing):
+    """The pattern ``Followed(p)`` matches what p does, and refuses a value whose content is not
+    followed. Python would silently not match that."""
+
+    @staticmethod
+    def test(value: Any) -> bool:
+        """Refuse a value whose structure is not known."""
+        is_container = type(value) is SymbolicSubset and value.kind in (list, dict)
+        if is_container or (type(value) is Unknown and Open.test(value)):
+            value.refuse()
+        return True
+
+
+def _singleton(constant: object) -> type:
+    test = staticmethod(lambda value: identical(value, constant))
+    return _Testing(f"Is{constant}", (), {"test": test})
+
+
+IsNone, IsTrue, IsFalse = map(_singleton, (None, True, False))
+"""The patterns ``None``, ``True`` and ``False``, which Python tests with ``is``."""

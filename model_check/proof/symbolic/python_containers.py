@@ -1,0 +1,204 @@
+"""Containers with unknown content that are written in plain Python, on top of the stand-ins.
+
+This module is rewritten, as `python_models` is. Each class offers the usual operations of the
+container that it stands for, and refuses the others.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from typing import Any
+
+from model_check.proof.symbolic import primitives
+
+
+class SubsetView(Collection[Any]):
+    """The values or the items of a dict by server, whose order is not known.
+
+    Each iteration takes any key that is left. Its paths can be merged, whereas deciding the whole
+    order at once would take a path for each permutation of each subset.
+    """
+
+    def __init__(self, subset: Any, *, has_keys: bool) -> None:
+        self.subset = subset
+        self.has_keys = has_keys
+
+    def __len__(self) -> int:
+        return len(self.subset)
+
+    def __contains__(self, value: object) -> bool:
+        return any(each == value for each in self)
+
+    def __iter__(self) -> Iterator[Any]:
+        size = len(self.subset)
+        for key in self._keys():
+            yield (key, self.subset[key]) if self.has_keys else self.subset[key]
+            if len(self.subset) != size:
+                raise RuntimeError("dictionary changed size during iteration")
+
+    def _keys(self) -> Iterator[Any]:
+        left = primitives.keys_left(self.subset)
+        if left is None:
+            yield from self.subset
+            return
+        for _ in range(primitives.most_keys(left)):
+            if left:
+                yield primitives.take_any(left)
+
+
+class IndexedDict(Mapping[int, Any]):
+    """A dict whose keys are consecutive integers in ascending order, such as a log by index.
+
+    Keys may be added at the end. They may be deleted from the end, or from some key up to the end:
+    until that is reached, the deleted keys are a gap.
+    """
+
+    def __init__(self, first: int, rows: list[Any]) -> None:
+        self.first = first
+        self.rows = rows
+        self.gap = 0
+        self.gap_end = 0
+
+    @property  # type: ignore[misc]
+    def __class__(self) -> type:
+        return dict
+
+    def _whole(self) -> list[Any]:
+        if self.gap:
+            primitives.refuse_indexed_dict()
+        return self.rows
+
+    def __len__(self) -> int:
+        return len(self.rows) - self.gap
+
+    def __contains__(self, key: object) -> bool:
+        if not isinstance(key, int):
+            return (
+                False if key is None or isinstance(key, str) else primitives.refuse_indexed_dict()
+            )
+        position = key - self.first
+        is_deleted = self.gap and self.gap_end - self.gap <= position < self.gap_end
+        return 0 <= position < len(self.rows) and not is_deleted
+
+    def __getitem__(self, key: int) -> Any:
+        if key not in self:
+            raise KeyError(key)
+        return self.rows[key - self.first]
+
+    def __setitem__(self, key: int, value: Any) -> None:
+        if key in self:
+            self._whole()[key - self.first] = value
+        elif key == self.first + len(self.rows):
+            self._whole().append(value)
+        else:
+            primitives.refuse_indexed_dict()
+
+    def __delitem__(self, key: int) -> None:
+        if key not in self:
+            raise KeyError(key)
+        position = key - self.first
+        if self.gap and position != self.gap_end:
+            primitives.refuse_indexed_dict()
+        if position == len(self.rows) - 1:
+            del self.rows[position - self.gap :]
+            self.gap = self.gap_end = 0
+        else:
+            self.gap += 1
+            self.gap_end = position + 1
+
+    def __iter__(self) -> Iterator[int]:
+        return (key for key, _ in self.items())
+
+    def __eq__(self, other: object) -> bool:
+        return primitives.refuse_indexed_dict()
+
+    def items(self) -> Any:
+        """The pairs of a key and its value."""
+        return [*enumerate(self._whole(), self.first)]
+
+    def keys(self) -> Any:
+        """The keys."""
+        return range(self.first, self.first + len(self._whole()))
+
+    def values(self) -> Any:
+        """The values."""
+        return [*self._whole()]
+
+    def get(self, key: int, default: Any = None) -> Any:
+        """The value of a key, if it has one."""
+        return default if key not in self else self.rows[key - self.first]
+
+    def pop(self, key: int, *default: Any) -> Any:
+        """Delete a key, and return its value."""
+        if default and key not in self:
+            return default[0]
+        value = self[key]
+        del self[key]
+        return value
+
+    def clear(self) -> None:
+        """Delete all keys."""
+        self._whole().clear()
+
+    def copy(self) -> IndexedDict:
+        """A shallow copy."""
+        return IndexedDict(self.first, [*self._whole()])
+
+    def __getattr__(self, name: str) -> Any:
+        getattr({}, name)
+        return primitives.refuse_indexed_dict()
+
+
+class ListedSet(Collection[Any]):
+    """A set of unknown values, such as indexes. It lists its members, some perhaps twice."""
+
+    def __init__(self, members: list[Any], kind: type = set) -> None:
+        self.members = members
+        self.kind = kind
+
+    @property  # type: ignore[misc]
+    def __class__(self) -> type:
+        return self.kind
+
+    def _distinct(self) -> list[Any]:
+        if not primitives.has_known_length(self.members):
+            primitives.refuse_listed_set()
+        return [it for place, it in enumerate(self.members) if it not in self.members[:place]]
+
+    def __bool__(self) -> bool:
+        return bool(self.members)
+
+    def __len__(self) -> int:
+        return len(self._distinct())
+
+    def __contains__(self, value: object) -> bool:
+        return value in self.members
+
+    def __iter__(self) -> Iterator[Any]:
+        primitives.assume_no_order()
+        yield from self._distinct()
+
+    def __or__(self, other: Iterable[Any]) -> ListedSet:
+        if not isinstance(other, set | frozenset):
+            return NotImplemented
+        return ListedSet([*self.members, *members_of(other)], self.kind)
+
+    def __ror__(self, other: Iterable[Any]) -> ListedSet:
+        if not isinstance(other, set | frozenset):
+            return NotImplemented
+        return ListedSet([*other, *self.members], type(other))
+
+    def _refuse(self, *_: object) -> Any:
+        primitives.refuse_listed_set()
+
+    __eq__ = __le__ = __lt__ = __ge__ = __gt__ = __ior__ = __hash__ = __repr__ = _refuse
+    __and__ = __rand__ = __sub__ = __rsub__ = __xor__ = __rxor__ = _refuse
+
+    def __getattr__(self, name: str) -> Any:
+        getattr(self.kind, name)
+        return self._refuse()
+
+
+def members_of(values: Any) -> Any:
+    """The values, for an operation to which their order and their repetitions do not matter."""
+    return values.members if primitives.is_of_class(values, ListedSet) else values
