@@ -164,6 +164,7 @@ class IncrementalZ3:
         self._solver.set("timeout", attempt.milliseconds * PATIENCE)
         self._solver.set("random_seed", attempt.seed)
         self._solver.set("arith.solver", 2)  # the older one is the faster here
+        z3.set_param("model.compact", False)  # that takes longer than finding the model
         self._context = self._solver.ctx.ref()
         self._parser = z3.ParserContext(self._solver.ctx)
         self._model: Any = None

@@ -184,6 +184,7 @@ def _of_table(table: Table, numbers: Sequence[Sym]) -> Iterator[Chain]:
         for other in others:
             yield each(column <= other)
             yield after_first(other <= column)
+            yield [Candidate((table.length > 0).implies(other <= at(column, ZERO)))]
         for other in (ZERO, *others):
             yield from (counting(column, other + POSITION + it) for it in (0, 1))
     for column, codes in table.choices:

@@ -153,6 +153,12 @@ def _to_sequence(kind: type, values: Any = ()) -> Any:
     return sequence(operations.spliced(values), kind)
 
 
+def _to_deque(iterable: Any = (), maxlen: Any = None) -> Any:
+    """A deque with a limit mostly records the latest events, so its content is not followed."""
+    values = _to_sequence(deque, iterable)
+    return values if maxlen is None else Unknown(deque)
+
+
 def _to_set(kind: type, values: Any = ()) -> Any:
     if type(values) in (set, frozenset):
         return kind(values)
@@ -236,12 +242,13 @@ def built_in_models() -> dict[Any, Callable[..., Any]]:
         iter: _iterator,
         next: _next,
         reversed: _reversed,
+        deque: _to_deque,
         defaultdict: _default_dict,
         copy.copy: _shallow_copy,
     }
     # These models get the function that they replace as their first argument.
     groups: list[tuple[Callable[..., Any], tuple[Any, ...]]] = [
-        (_to_sequence, (list, tuple, deque)),
+        (_to_sequence, (list, tuple)),
         (_to_set, (set, frozenset)),
         (_to_dict, (dict, OrderedDict)),
         (_changing, (setattr, delattr, object.__setattr__, object.__delattr__)),

@@ -93,10 +93,10 @@ def call_with_items(function: Any, /, *items: Any, **keywords: Any) -> Any:
     kinds = [*map(type, items)]
     if Rows not in kinds:
         return function(*items, **keywords)
-    is_method = type(function) is MethodType
-    own = function.__func__ if is_method else function
-    if type(own) is partial and own.func is _modelled:
-        _, own = own.args
+    is_wrapped = type(function) is partial and function.func in (_modelled, _generator)
+    own = function.args[-1] if is_wrapped else function
+    is_method = type(own) is MethodType
+    own = own.__func__ if is_method else own
     takes_rows = (
         is_rewritten(own)
         and own.__code__.co_name != "<lambda>"

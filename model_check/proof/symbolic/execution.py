@@ -313,7 +313,10 @@ class Execution:
         self.path.is_exact = False
         if self.chance:
             return self.chance.random() < 0.5
-        return self.decide(self.fresh(is_bool=True))
+        answer = self.fresh(is_bool=True)
+        conditions = (*self._conditions,)  # they say nothing of it, so the solver is not asked
+        self._possible.update((self.scope, conditions, each) for each in (answer, ~answer))
+        return self.decide(answer)
 
     def assume(self, *facts: Sym) -> None:
         """Note what holds of the unknowns that this path has made."""

@@ -131,14 +131,11 @@ def _decoding(encoding: Encoding, function: Callable[..., Any], text: Any, *_: o
     return on_known_values(function, text)
 
 
-def _bytes(*arguments: Any, **keywords: Any) -> Any:
-    value, *codec = arguments or (b"",)
-    if type(value) in (Encoded, Choice) or value in (RUN.sampled_texts if codec else ()):
-        if value.__class__ is str and (codec or keywords):
-            return RUN.models.called(value.encode, *codec, **keywords)
-        if value.__class__ is bytes and not (codec or keywords):
-            return value
-    return on_known_values(bytes, *arguments, **keywords)
+def _bytes(value: Any = b"", *codec: Any, **options: Any) -> Any:
+    if isinstance(value, str) and (codec or options):
+        return RUN.models.called(value.encode, *codec, **options)
+    is_copy = type(value) is Encoded and isinstance(value, bytes) and not (codec or options)
+    return value if is_copy else on_known_values(bytes, value, *codec, **options)
 
 
 def _base64(data: Any) -> Any:

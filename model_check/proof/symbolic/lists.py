@@ -16,7 +16,8 @@ from model_check.proof.symbolic.arithmetic import greater, lesser
 from model_check.proof.symbolic.descriptions import Rows, with_terms
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.formulas import POSITION, at, within
-from model_check.proof.symbolic.heap import as_rows, element_of, items_of
+from model_check.proof.symbolic.heap import as_rows, copy_described, element_of, items_of
+from model_check.proof.symbolic.sameness import equality
 from model_check.proof.symbolic.scalars import index_term, number
 from model_check.proof.symbolic.stand_ins import ORDERINGS, ListStore, StandIn, Unknown, define
 
@@ -165,7 +166,10 @@ class SymbolicList(ListStore, made_as="list"):
             return getattr(operator, name)(self.items, items)
         if name not in ("eq", "ne"):
             self.refuse()
-        return RUN.models.have_equal_elements(self, theirs) == (name == "eq")
+        formula = equality(copy_described(self), copy_described(theirs))
+        if formula is None:
+            return RUN.models.have_equal_elements(self, theirs) == (name == "eq")
+        return RUN.decide(formula) == (name == "eq")
 
     def copy(self) -> Any:
         """A shallow copy."""

@@ -56,8 +56,8 @@ from model_check.proof.symbolic.loop_heads import (
 
 STRICT_PHASES = 2
 MOST_PHASES = 4
-MOST_EFFORT = 600
-"""No further phase begins once the paths of one function have asked the solver so often."""
+MOST_EFFORT = 2_000
+"""No further phase begins once such phases have asked the solver so often for one function."""
 _MOST_GUESSES = 8
 _GOES_ON = Constant(None)
 _ITERATION = variable(INDEXES, "iteration")
@@ -69,11 +69,13 @@ def run_loop(iteration: Callable[[Sym], Any], count: Sym | None = None) -> Any:
     done = ZERO
     snapshot = None
     for number in range(MOST_PHASES):
-        if RUN.effort > MOST_EFFORT:
+        effort = RUN.effort
+        if number and effort > MOST_EFFORT:
             _refuse_loop()
         snapshot = Snapshot(iteration, earlier=snapshot)
         phase = _Phase(snapshot, iteration, done, count, is_strict=number < STRICT_PHASES)
         outcomes, length = RUN.recorded(phase.summary)
+        RUN.effort = RUN.effort if number else effort
         signal = snapshot.continue_with(chosen(outcomes))
         if signal is not None:
             return None if signal is Signal.DONE else signal

@@ -107,7 +107,7 @@ class _FlaggingSolver(Solver):
         own = [each for condition in conditions for each in conjuncts(condition)]
         laws = laws_for([assumed, *conditions, denied], rounds)
         flags = [*map(_flag, (*conjuncts(assumed), *own))]
-        return self._check_with([*map(_flagged, own), denied, *laws], flags)
+        return self._check_under(laws, [*map(_flagged, own), denied], flags)
 
     def core(self) -> frozenset[Sym]:
         """The hypotheses that the last ``unsat`` has needed."""

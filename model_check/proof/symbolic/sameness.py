@@ -7,6 +7,7 @@ the descriptions do tell, both are the same term.
 
 from __future__ import annotations
 
+from dataclasses import fields, is_dataclass, replace
 from functools import reduce
 
 from model_check.proof.interpreter.terms import (
@@ -21,8 +22,10 @@ from model_check.proof.interpreter.terms import (
 from model_check.proof.symbolic.descriptions import (
     NO_ROWS,
     Compound,
+    Constant,
     Description,
     Integer,
+    OneOf,
     Opaque,
     Reference,
     Rows,
@@ -44,6 +47,36 @@ def are_same(first: Description, second: Description) -> Sym:
 def may_be_same(first: Description, second: Description) -> Sym:
     """A formula that holds whenever two values are the same. It is true of opaque values."""
     return _sameness(first, second, TRUE)
+
+
+def equality(first: Description, second: Description) -> Sym | None:
+    """The formula of ``==`` on two lists; None unless all elements are records of one structure,
+    which Python compares by their numbers and strings."""
+    assert isinstance(first, Compound)
+    assert isinstance(second, Compound)
+    one, other = _as_rows(first.parts), _as_rows(second.parts)
+    if one is None or other is None:
+        return None
+    both = concatenated(replace(one, length=ONE), replace(other, length=ONE))
+    is_plain = all(map(_is_compared_plainly, within_description(both)))
+    return _of_rows(one, other, FALSE) if is_plain and len(both.forms) == 1 else None
+
+
+def _is_compared_plainly(value: Description) -> bool:
+    match value:
+        case Compound(kind=type() as kind) if is_dataclass(kind):
+            code = getattr(vars(kind).get("__eq__"), "__code__", None)
+            is_generated = code and code.co_qualname.startswith("__create_fn__.")
+            return bool(is_generated) and {*value.keys} == {
+                each.name for each in fields(kind) if each.compare
+            }
+        case Compound(kind=type() as kind):
+            owner = next(each for each in kind.__mro__ if "__eq__" in vars(each))
+            return kind is dict or owner in (tuple, list)
+        case Constant() | OneOf() if one_of := as_one_of(value):
+            return all(type(it.value) in (int, str, type(None)) for _, it in one_of.options)
+        case _:
+            return isinstance(value, Integer | Rows)
 
 
 def _sameness(first: Description, second: Description, in_doubt: Sym) -> Sym:

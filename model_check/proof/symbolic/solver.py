@@ -19,6 +19,8 @@ LONGEST_RANGE = 1_200
 """An example is given up if a quantifier has more values than this in it."""
 _MOST_REFINEMENTS = 12
 _MOST_FORMULAS = 1_500
+_FEW_LAWS = 100
+_LAWS_AT_ONCE = 20
 
 
 class TooLarge(Exception):
@@ -112,7 +114,7 @@ class Solver:
         if assumed is FALSE or FALSE in formulas:
             return "unsat"
         self._open(assumed)
-        return self._check_with([*formulas, *laws_for([assumed, *formulas], rounds)])
+        return self._check_under(laws_for([assumed, *formulas], rounds), formulas)
 
     def _open(self, assumed: Sym) -> None:
         """Drop the last question, and begin one under these assumptions."""
@@ -128,6 +130,23 @@ class Solver:
 
     def _asserted(self, assumed: Sym) -> Iterable[Sym]:
         return [assumed]
+
+    def _check_under(
+        self, laws: list[Sym], formulas: Sequence[Sym], flags: Sequence[Sym] = ()
+    ) -> str:
+        """Check formulas and laws. Of many laws, the solver gets only those that its models break,
+        since its time grows with the square of the number of terms."""
+        waiting = laws if len(laws) > _FEW_LAWS else []
+        answer = self._check_with([*formulas, *([] if waiting else laws)], flags)
+        while answer == "sat" and waiting:
+            pairs = [*zip(waiting, self.values(waiting), strict=True)]
+            broken = [law for law, holds in pairs if not holds][:_LAWS_AT_ONCE]
+            if not broken:
+                break
+            added = {*broken}
+            waiting = [law for law in waiting if law not in added]
+            answer = self._check_with(broken, flags)
+        return answer
 
     def _check_with(self, formulas: Sequence[Sym], flags: Sequence[Sym] = ()) -> str:
         self.queries += 1

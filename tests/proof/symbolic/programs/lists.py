@@ -173,3 +173,43 @@ def extension_of_a_list_that_python_has_made(a: int, log: Log) -> object:
     alias = rest
     rest += log[:1]  # type: ignore[arg-type]
     return alias
+
+
+def rest_in_an_assignment(log: Log) -> object:
+    first, *rest, last = log
+    return first, rest, last
+
+
+def patterns_of_sequences(a: int, log: Log) -> object:
+    match log[a:]:
+        case []:
+            return 0
+        case {"term": _}:
+            return None
+        case [Record(term=1) as only]:
+            return only
+        case [_, *rest, Record(term=term)]:
+            return rest, term
+    return 1
+
+
+def columns(a: int, log: Log) -> object:
+    terms, commands = zip(*[(each.term, each.command) for each in log[a:]], strict=True)
+    return terms, commands
+
+
+def equality_of_records(a: int, log: Log) -> object:
+    return log[:a] + log[a:] == log, log[1:] != log[:-1], log == [Record(a, "x")], log == []
+
+
+def equality_of_other_values(log: Log) -> object:
+    terms = [each.term for each in log]
+    return terms == [each.term > 0 for each in log], [(it,) for it in terms] == [
+        [it] for it in terms
+    ]
+
+
+def recent_values(a: int) -> object:
+    recent = deque([1, 2], maxlen=2)
+    recent.append(a)
+    return len(recent) > 2

@@ -274,3 +274,39 @@ def generator_sees_the_variable_of_a_later_loop(a: int) -> object:
     for offset in (a,):  # noqa: B007
         pass
     return list(terms)
+
+
+def shorter_copy_in_each_iteration(a: int, log: Log) -> object:
+    kept = log
+    while kept and kept[-1].term > a:
+        kept = kept[:-1]
+    kept.append(Record(a, "x"))
+    return kept, log
+
+
+def longer_copy_in_each_iteration(log: Log) -> object:
+    first: list[int] = []
+    terms = first
+    for record in log:
+        terms = [*terms, record.term]
+    terms.append(0)
+    return first, terms
+
+
+def greatest_of_a_set(a: int, log: Log) -> object:
+    indexes = {index for index in range(len(log)) if log[index].term == a}
+    return max(indexes) if indexes else None, a in indexes, isinstance(indexes, set)
+
+
+def set_of_a_few_numbers(a: int, b: int) -> object:
+    numbers = {*(a, b), a + 1}
+    return len(numbers), sorted(numbers, reverse=True)
+
+
+def _pairs(*records: Record) -> Iterator[tuple[int, str]]:
+    for record in records:
+        yield record.term, record.command
+
+
+def generator_of_any_arguments(log: Log) -> object:
+    return list(_pairs(*log))

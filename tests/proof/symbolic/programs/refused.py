@@ -11,7 +11,7 @@ import logging
 import operator
 import os
 import pickle
-from collections import UserDict, defaultdict, deque
+from collections import UserDict, defaultdict
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any, ClassVar
@@ -205,8 +205,8 @@ def effect_of_showing() -> None:
 def pattern_on_unfollowed_data(text: str) -> object:
     parts: Any = text.split()
     match parts:
-        case [first, _]:  # refused
-            return Record(0, first)
+        case Record(term=0):  # refused
+            return parts
     return None
 
 
@@ -244,7 +244,7 @@ def rest_of_a_generator(log: Log) -> object:
 
 def argument_that_a_model_lacks(a: int) -> object:
     try:
-        return deque([a], maxlen=3)  # refused
+        return sum([a], begin=3)  # type: ignore[call-overload]  # refused
     except TypeError:
         return None
 
@@ -309,3 +309,15 @@ def global_in_a_callback_on_exit() -> None:
 
 def state_in_a_logger() -> None:
     logging.getLogger(__name__).setLevel(1)  # refused
+
+
+def size_of_a_set_of_terms(log: Log) -> object:
+    return len({record.term for record in log})  # refused
+
+
+def change_of_a_set_of_terms(a: int, b: int) -> None:
+    {each + 1 for each in (a, b)}.add(1)  # refused
+
+
+def columns_of_different_rows(log: Log) -> object:
+    return [*zip(*[[each.term] * (each.term > 1) for each in log], strict=False)]  # refused

@@ -130,3 +130,37 @@ def json_lacks_tuples_as_keys(a: int) -> object:
 def equal_texts_after_a_change(a: int, log: Log, vote: int | None) -> object:
     terms = [each.term for each in log]
     return json.dumps([vote, terms]) == json.dumps([a, [*terms[:-1], a]])
+
+
+def patterns_on_a_command(text: str) -> object:
+    match text.split("e"):
+        case ["x"]:
+            return 1
+        case [_, second, *rest]:
+            return second, rest
+    return None
+
+
+def pattern_on_decoded_data(text: str) -> object:
+    try:
+        data = json.loads(text)
+    except ValueError:
+        data = None
+    match data:
+        case {"key": key, **rest}:
+            return key, rest
+    return None
+
+
+def words_of_a_command(text: str) -> object:
+    operation, *arguments = text.split("e")
+    return operation == "x", arguments
+
+
+def size_of_stored_data(a: int) -> object:
+    data = bytes(pickle.dumps(a))
+    return pickle.loads(data) if len(data) > 0 else None
+
+
+def bytes_of_a_text(a: int, text: str) -> object:
+    return json.loads(bytes(json.dumps(a), "utf-8")), bytes(text, encoding="utf-8").decode()
