@@ -35,7 +35,7 @@ jobs:
     timeout-minutes: 180
     container:
       # .ci/slow installs Debian's packages, as root. The tests of the peers expect their versions.
-      image: python:3.11-bookworm
+      image: python:3.14-bookworm
       options: --init # reaps the orphans of processes that tests kill
     steps:
       - uses: actions/checkout@v7
@@ -43,7 +43,8 @@ jobs:
           persist-credentials: false
       - name: Let Git read a checkout that another user owns
         run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: mamba-org/setup-micromamba@v2 # for Go, Rust and the newest Python
+      - uses: ./.github/actions/toolchains
+      - uses: mamba-org/setup-micromamba@v2 # for GCC and the newest Python
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
