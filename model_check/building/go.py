@@ -27,7 +27,8 @@ from model_check.building.processes import run_tool
 from model_check.building.toolchain import CompileError, OutputPatterns, Toolchain
 
 OLDEST_MINOR = 16
-"""The oldest usable minor version of Go 1: the first whose ``go env`` prints its version."""
+"""The oldest usable minor version of Go 1: the first whose ``go env`` prints its version. A course
+may prescribe an old Go to the users of ``lab``."""
 
 
 class GoUnusable(TargetError):

@@ -38,7 +38,7 @@ from raft_ref.support.text import abridged, printable, without_credentials
 
 _MODULE = "golang.org/toolchain"
 _VERSION = f"v0.0.1-{TESTED_TOOLCHAIN}.linux-amd64"
-_SHA256 = "af4c06478303fdd1bfb335fab86c7ccb9b12e529044a946a16a1c4bcc779f8d7"
+_SHA256 = "4759eb3a2fe575e774414e1d470f4ba6306dabcd41721064d788ef09836a1476"
 _DEFAULT_PROXIES = "https://proxy.golang.org,direct"
 
 

@@ -37,9 +37,11 @@ from model_check.building.errors import TargetError
 KIT = SOURCES / "kits/world"
 """The folder of the kit for Rafts with goroutines."""
 RELEASES = ("1.26", "1.27")
-"""The releases of Go with which the patches are tested."""
-TESTED_TOOLCHAIN = "go1.27.3"
-SUPPORTED = " or ".join(RELEASES)
+"""The releases of Go with which the patches are tested. Each schedules in its own way, so the older
+one is needed to replay the runs that users have saved with it."""
+TESTED_TOOLCHAIN = "go1.27.5"
+SUPPORTED = RELEASES[-1]
+"""The release that new adapters require, and that messages ask for."""
 _CONSTRAINT = re.compile(r"^(//go:build .*?)\braftref\b", re.MULTILINE)
 
 

@@ -25,11 +25,11 @@ from model_check.building.errors import TargetError
 from model_check.building.probes.table import RUNTIMES, ProbeTable
 from model_check.building.toolchain import CompileError, MissingSources, OutputPatterns, Toolchain
 
-_PLUGIN = "org.apache.maven.plugins:maven-dependency-plugin:3.6.1"
+_PLUGIN = "org.apache.maven.plugins:maven-dependency-plugin:3.11.0"
 """The Maven plugin that downloads jars into a directory."""
 JACOCO_AGENT = "jacoco/org.jacoco.agent-runtime.jar"
 JACOCO_CLI = "jacoco/org.jacoco.cli-nodeps.jar"
-_JACOCO = "org.jacoco.agent:0.8.13:jar:runtime", "org.jacoco.cli:0.8.13:jar:nodeps"
+_JACOCO = "org.jacoco.agent:0.8.16:jar:runtime", "org.jacoco.cli:0.8.16:jar:nodeps"
 _STANDARD_OUTPUT = b"new FileOutputStream(FileDescriptor.out)"
 """The expression with which the protocol file opens the stream for its replies."""
 SOURCES = "src/main/java"
@@ -48,7 +48,7 @@ class Maven(Toolchain):
     """Maven and a JDK."""
 
     tools = ("mvn", "javac", "java")
-    remedy = "install Maven and a JDK 17 or later (Debian: maven default-jdk-headless)"
+    remedy = "install Maven 3.10 and a JDK 25 or later"
     protocol_file = "Protocol.java"
     program = "adapter.jar"
     manifest = "pom.xml"
@@ -148,7 +148,7 @@ class Maven(Toolchain):
             released.unlink(missing_ok=True)
         elif self.instrumentation == "coverage":
             _unpack_for_coverage(released, classes).write(output)
-        options = ["--release", "17", "-encoding", "UTF-8", "-proc:none", "-nowarn"]
+        options = ["--release", "25", "-nowarn"]
         options.append("-J-XX:TieredStopAtLevel=1")  # javac ends before optimising it pays off
         options.append("-XDstringConcat=inline")  # otherwise, each start generates code for it
         paths = os.pathsep.join(str(output / jar) for jar in ("classes", "jars/*", JACOCO_AGENT))

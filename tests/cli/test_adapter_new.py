@@ -119,14 +119,14 @@ def test_the_go_module_repeats_what_go_does_not_inherit(checkout):
             a.org/local => "./third party"
         )
     """
-    work = "go 1.23.1\nuse .\nuse (\n./log\n)"
+    work = "go 1.27.1\nuse .\nuse (\n./log\n)"
     files = {"go.mod": manifest, "go.work": work, "log/go.mod": "module gopkg.in/log.v2"}
     files |= {"a.go": "//go:build ignore\npackage main", "b.go": "/* package no */ package raft"}
     write(files)
     assert new("go") == 0
     assert {*map(str.strip, Path("raft-check/go.mod").read_text().splitlines())} >= {
         "module example.com/raft/v3/raft-check",
-        "go 1.23.1",
+        "go 1.27.1",
         "example.com/raft/v3 v3.0.0",
         "example.com/raft/v3 => ..",
         "gopkg.in/log.v2 v2.0.0",

@@ -1,5 +1,7 @@
 """The projects that users wrote with 0.6.0 and 0.7.0 work unchanged, and so do their saved runs.
 
+Only the version of Go in a stepped adapter's ``go.mod`` rises.
+
 All their Rafts are correct. A project without a command below is from ``adapter new``.
 """
 
@@ -8,7 +10,6 @@ import sys
 
 import pytest
 
-from model_check.building.go import find_go
 from tests.integration.packaging.shell import attempt, succeed
 from tests.migrations.record_files import RELEASES
 from tests.support.answers import flat
@@ -42,6 +43,9 @@ def contents(project):
 def test_a_stepped_project_passes_unchanged(name, adapter, tmp_path):
     written = contents(project := unpacked(name, tmp_path))
     assert succeed(f"raft-ref adapter test {adapter}", project).startswith("passed")
+    if name.endswith("/go"):  # Go raises the adapter's version to that of the kit
+        manifest = project / "raft-check/go.mod"
+        written[manifest] = written[manifest].replace(b"\ngo 1.26.8\n", b"\ngo 1.27\n")
     play = f"raft-ref conform play --schedules mutants --workers 1 {adapter}"
     assert succeed(play, project).startswith("conforms")
     assert [path for path, content in written.items() if path.read_bytes() != content] == []
@@ -72,12 +76,13 @@ def test_a_project_with_goroutines_passes_unchanged(tmp_path):
     ],
     ids=["commits-alone", "no-sync"],
 )
-def test_a_saved_run_with_goroutines_shows_its_finding(run, correct, faulty, finding, tmp_path):
+def test_a_saved_run_with_goroutines_shows_its_finding(
+    run, correct, faulty, finding, tmp_path, monkeypatch
+):
     project = unpacked("a049b2b/goroutines", tmp_path)
     example = project / "raft-check/example.go"
     example.write_text(example.read_text().replace(correct, faulty))
-    if find_go(project).minor != 26:
-        pytest.skip("the runs were saved with Go 1.26, and each Go schedules in its own way")
+    monkeypatch.setenv("GOTOOLCHAIN", "go1.26.8")  # the release with which the runs were saved
     replay = attempt(["raft-ref", "conform", "replay", RELEASES / "a049b2b/stored" / run], project)
     assert replay.returncode == 1, replay.stdout + replay.stderr
     assert finding in flat(replay.stdout)

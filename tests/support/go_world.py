@@ -16,7 +16,7 @@ from tests.support.edits import TextEdit
 
 EXAMPLE = SOURCES / "templates" / "goroutines"
 _MODULE = f"""module example
-go 1.26
+go 1.27
 require raftref/goroutines v0.0.0
 replace raftref/goroutines => "{KIT}"
 """

@@ -19,7 +19,7 @@ from tests.support.libraries import (
     run_on,
 )
 
-PLUGIN = "org.apache.maven.plugins:maven-dependency-plugin:3.6.1"
+PLUGIN = "org.apache.maven.plugins:maven-dependency-plugin:3.11.0"
 BUILT_ON_EACH_COMMIT = ("etcd-raft", "raft-rs")
 LINTED_ON_EACH_COMMIT = (*BUILT_ON_EACH_COMMIT, "microraft")
 """The slow tests build and lint all other libraries."""

@@ -78,16 +78,16 @@ func (h *Host[M, E]) spoil(distance uint64) {
 func (s *setup[M, E]) damageEvents() (events []customEvent[M, E]) {
 	if s.diskFaults&TornRecords != 0 && !s.hasMembership {
 		events = append(events, customEvent[M, E]{
-			CustomEvent: protocol.CustomEvent{Name: "raft.torn_record", Like: "restart", Description: "a crash tears the last record"},
+			Name: "raft.torn_record", Like: "restart", Description: "a crash tears the last record",
 			run: func(h *Host[M, E], _ protocol.Event) {
 				h.damage(Damage{Index: h.durable.LastIndex() + 1, IsTorn: true})
 			}})
 	}
 	if s.diskFaults&BadRecords != 0 && !s.hasMembership {
 		events = append(events, customEvent[M, E]{
-			CustomEvent: protocol.CustomEvent{Name: "raft.bad_record", Like: "restart", Argument: "number", Max: 2,
-				Description: "a record goes bad while the server is down"},
-			run: func(h *Host[M, E], e protocol.Event) { h.spoil(e.Argument) }})
+			Name: "raft.bad_record", Like: "restart", Argument: "number", Max: 2,
+			Description: "a record goes bad while the server is down",
+			run:         func(h *Host[M, E], e protocol.Event) { h.spoil(e.Argument) }})
 	}
 	return events
 }

@@ -65,7 +65,7 @@ func findField(owner reflect.Type, path string) ([]uintptr, reflect.Type) {
 			offsets, within = append(offsets, 0), within.Elem()
 		}
 	}
-	for _, name := range strings.Split(path, ".") {
+	for name := range strings.SplitSeq(path, ".") {
 		followPointer()
 		if within.Kind() != reflect.Struct {
 			return nil, nil

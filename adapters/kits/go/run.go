@@ -288,8 +288,7 @@ func (l Library[N, M, E]) verify() error {
 		optional := reflect.TypeOf(pointer).Elem()
 		hasAny := false
 		methods := []string{}
-		for i := range optional.NumMethod() {
-			method := optional.Method(i)
+		for method := range optional.Methods() {
 			_, has := node.MethodByName(method.Name)
 			hasAny, methods = hasAny || has, append(methods, method.Name+strings.TrimPrefix(method.Type.String(), "func"))
 		}

@@ -102,7 +102,7 @@ func (h *Host[M, E]) halt() {
 	}
 	h.volatile = volatile[M, E]{saved: kept.saved, writes: kept.writes, made: kept.made, leaving: kept.leaving,
 		beforeCompaction: kept.beforeCompaction, machine: kept.machine, rounds: kept.rounds,
-		recovery: recovery[E]{stopped: &last, hasError: true, hasRefusedStart: refuses, resumedAt: kept.resumedAt}}
+		stopped: &last, hasError: true, hasRefusedStart: refuses, resumedAt: kept.resumedAt}
 	h.out.ElectionTimer = "unknown"
 }
 

@@ -163,15 +163,15 @@ func (h *Host[M, E]) completeOutOfOrder(position uint64) {
 func (s *setup[M, E]) orderEvents() (events []customEvent[M, E]) {
 	if s.diskFaults&ReorderedWrites != 0 {
 		events = append(events, customEvent[M, E]{
-			CustomEvent: protocol.CustomEvent{Name: "raft.reorder_writes", Like: "restart", Argument: "number", Max: 1, Weight: 2,
-				Description: "a crash keeps later writes, but not the oldest"},
-			run: func(h *Host[M, E], e protocol.Event) { h.keepLaterWrites(e.Argument + 1) }})
+			Name: "raft.reorder_writes", Like: "restart", Argument: "number", Max: 1, Weight: 2,
+			Description: "a crash keeps later writes, but not the oldest",
+			run:         func(h *Host[M, E], e protocol.Event) { h.keepLaterWrites(e.Argument + 1) }})
 	}
 	if s.diskFaults&ReorderedCompletions != 0 {
 		events = append(events, customEvent[M, E]{
-			CustomEvent: protocol.CustomEvent{Name: completeWriteEvent, Argument: "number", ListedOnly: true, Weight: 2,
-				Description: "a write is reported before older writes"},
-			run: func(h *Host[M, E], e protocol.Event) { h.completeOutOfOrder(e.Argument) }})
+			Name: completeWriteEvent, Argument: "number", ListedOnly: true, Weight: 2,
+			Description: "a write is reported before older writes",
+			run:         func(h *Host[M, E], e protocol.Event) { h.completeOutOfOrder(e.Argument) }})
 	}
 	return events
 }

@@ -147,7 +147,7 @@ impl<N: Node> World<N> {
         // Without a task, the next item is in the library's queue, and may have followed the sync.
         self.blocking > 0
             && self.has_revealed_commit
-            && self.tasks.front().map_or(true, |task| task.after_sync > self.durable.last_index())
+            && self.tasks.front().is_none_or(|task| task.after_sync > self.durable.last_index())
             && (self.machine.members.is_sole_voter(id)
                 || self.saved.view.last_members().is_sole_voter(id))
     }

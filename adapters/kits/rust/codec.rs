@@ -6,7 +6,7 @@
 //! hexadecimal.
 
 use crate::protocol::adapter_error;
-use serde::{de::DeserializeOwned, Serialize};
+use serde::{Serialize, de::DeserializeOwned};
 
 /// Encodes a value as JSON, with the keys of each map sorted. For a message that does not implement
 /// `Serialize`, encode a tuple of its fields.

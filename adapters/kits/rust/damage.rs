@@ -5,10 +5,10 @@
 //! `DiskFault::TornRecords` or `DiskFault::BadRecords`. `World` is the server's simulated
 //! environment, and `Host` is the adapter's handle to it.
 
-use crate::disk::Save;
-use crate::world::World;
 #[cfg(doc)]
 use crate::Disk;
+use crate::disk::Save;
+use crate::world::World;
 use crate::{Host, Members, Node, Position, Snapshot};
 
 /// A record that cannot be read; see [`Disk::damage`]. The disk's log ends before it, and

@@ -4,7 +4,7 @@
 //! of the Raft paper. So the adapter translates: `Node::status` returns a [`Status`],
 //! `Node::describe_message` a [`Message`], and `Node::describe_entry` an [`Entry`].
 
-use crate::{protocol, Id, Members, Position, Role};
+use crate::{Id, Members, Position, Role, protocol};
 
 /// The state of a server in memory. A learner is a follower. `Some(0)` counts as `None`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]

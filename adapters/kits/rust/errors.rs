@@ -6,7 +6,7 @@
 //! once, or makes every call fail for a while.
 
 use crate::protocol::adapter_error;
-use crate::stores::{set_of, Stores};
+use crate::stores::{Stores, set_of};
 use crate::world::World;
 #[cfg(doc)]
 use crate::{Damage, Library};
@@ -193,7 +193,7 @@ impl<N: Node> World<N> {
     fn error(&mut self) -> io::Error {
         self.recovery.has_error = true;
         self.recovery.errors += 1;
-        io::Error::new(io::ErrorKind::Other, "input/output error")
+        io::Error::other("input/output error")
     }
 
     /// Begins a write that may fail, and returns whether it has. An inner `try_write` does not.

@@ -9,7 +9,7 @@
 //! later fault. A `listed_only` event comes only when the server lists it as due or offered.
 
 use crate::disk_events::DiskEvent;
-use crate::protocol::{adapter_error, CustomEvent, Event, ListedEvent};
+use crate::protocol::{CustomEvent, Event, ListedEvent, adapter_error};
 use crate::server::Server;
 use crate::setup::Setup;
 use crate::world::World;

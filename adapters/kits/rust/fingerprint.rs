@@ -6,10 +6,10 @@
 //! Without `Library::fingerprint`, the library's private state is missing. The adapter then
 //! declares `partial_fingerprints`, and raft-ref never takes one state for another.
 
+use crate::Node;
 use crate::disk::Save;
 use crate::server::Server;
 use crate::world::{Callback, World};
-use crate::Node;
 use std::collections::hash_map::DefaultHasher;
 use std::hash::{Hash, Hasher};
 

@@ -8,10 +8,10 @@
 
 use crate::apply::Task;
 use crate::disk::Save;
-use crate::protocol::{adapter_error, BrokenPromise};
+use crate::protocol::{BrokenPromise, adapter_error};
 use crate::saves::Tail;
 use crate::setup::Setup;
-use crate::world::{last_of, Callback, World};
+use crate::world::{Callback, World, last_of};
 use crate::{Answer, Disk, Id, Node, Snapshot, Suffrage};
 #[cfg(doc)]
 use crate::{DiskFault, Features, Library};
@@ -79,11 +79,7 @@ impl<N: Node> Host<N> {
     /// Returns whether the server was first added as a voter or as a learner. It stays the same
     /// after a promotion and a restart, and needs [`Features::starts_on_join`].
     pub fn joined_as(&self) -> Suffrage {
-        if self.world().lasting.joined_as_learner {
-            Suffrage::Learner
-        } else {
-            Suffrage::Voter
-        }
+        if self.world().lasting.joined_as_learner { Suffrage::Learner } else { Suffrage::Voter }
     }
 
     /// Writes the term, the vote and the commit index, which is 0 if the library stores none. A

@@ -4,7 +4,7 @@
 //! copy is cheap to clone, and stores similar consecutive entries as one *run*. Its *base* is the
 //! last entry that compaction has discarded. It holds the members as of that entry, too.
 
-use crate::protocol::{adapter_error, Log, Stored};
+use crate::protocol::{Log, Stored, adapter_error};
 use crate::{Entry, Id, Members, Position};
 use std::sync::Arc;
 

@@ -11,8 +11,8 @@
 
 use crate::clients::READ_ID_STEP;
 use crate::description::Variant;
-use crate::parts::{from_hex, push_hex, LogView};
-use crate::protocol::{self, adapter_error, Body};
+use crate::parts::{LogView, from_hex, push_hex};
+use crate::protocol::{self, Body, adapter_error};
 use crate::server::Server;
 use crate::world::{Callback, World};
 use crate::{Id, Kind, Message, Node, Position};

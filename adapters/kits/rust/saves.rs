@@ -9,7 +9,7 @@
 use crate::disk::Save;
 use crate::errors::Effect;
 use crate::parts::LogView;
-use crate::world::{last_of, World};
+use crate::world::{World, last_of};
 use crate::{Id, Node, Position, Snapshot, Store};
 use std::sync::Arc;
 
@@ -105,10 +105,10 @@ impl<N: Node> World<N> {
     }
 
     fn write_entries(&mut self, mut entries: Vec<N::Entry>, tail: Tail, replaced_from: u64) {
-        if tail == Tail::Kept {
-            if let Some(last) = last_of::<N>(&entries) {
-                entries.extend_from_slice(self.saved.entries(last.index + 1..));
-            }
+        if tail == Tail::Kept
+            && let Some(last) = last_of::<N>(&entries)
+        {
+            entries.extend_from_slice(self.saved.entries(last.index + 1..));
         }
         self.save_log(vec![Save::Entries(entries)], Some(replaced_from));
     }

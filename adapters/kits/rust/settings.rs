@@ -4,8 +4,8 @@
 //! adapter declares each with its possible values in `Node::configure`. The checker raft-ref draws
 //! values anew for each run, and names them in its findings. The user can pin one with `--option`.
 
-use crate::protocol::{self, Init, PerServer};
 use crate::Id;
+use crate::protocol::{self, Init, PerServer};
 use std::collections::{BTreeMap, BTreeSet};
 use std::{fmt::Display, str::FromStr};
 

@@ -5,12 +5,12 @@
 //! *reports*, the optional events and fields of the adapter protocol that it supports. Both follow
 //! from the adapter's `Library` and `Features`. Combinations that cannot work are refused here.
 
+use crate::DiskFault::{BadRecords, SyncErrors, TornRecords, WriteErrors};
 use crate::disk_events::{self, DiskEvent};
 use crate::messages::{FORWARDED, TERMLESS_HEARTBEAT};
 use crate::protocol::{About, CustomEvent, Init};
 use crate::settings::WIDE_LIMITS;
-use crate::DiskFault::{BadRecords, SyncErrors, TornRecords, WriteErrors};
-use crate::{events, Features, Id, Library, Node, Settings};
+use crate::{Features, Id, Library, Node, Settings, events};
 use std::{collections::BTreeSet, rc::Rc, sync::Arc};
 
 /// The number of election timeouts that raft-ref needs of each server.

@@ -8,7 +8,7 @@
 use crate::errors::Attempt;
 use crate::parts::LogView;
 use crate::protocol::{self, Effects};
-use crate::server::{Server, NEVER_RESTS};
+use crate::server::{NEVER_RESTS, Server};
 use crate::stores::Stores;
 use crate::world::World;
 use crate::{Host, Members, Node, Position, Role, Status};

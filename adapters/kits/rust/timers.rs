@@ -109,7 +109,7 @@ impl<N: Node> Server<N> {
     pub fn report_snapshots(&mut self) {
         let peers = self.world().snapshots_to.clone();
         for peer in peers {
-            self.report_snapshot(peer, self.host.id() % 2 == 0);
+            self.report_snapshot(peer, self.host.id().is_multiple_of(2));
         }
     }
 }

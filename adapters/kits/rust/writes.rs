@@ -12,12 +12,12 @@
 //! run ahead of its disk as long as it has not *revealed* that term or commit to anybody.
 
 use crate::disk::{Save, Stage};
-use crate::messages::{report_all, Outgoing};
+use crate::messages::{Outgoing, report_all};
 use crate::parts::LogView;
-use crate::protocol::{self, adapter_error, BrokenPromise, PendingWrite};
+use crate::protocol::{self, BrokenPromise, PendingWrite, adapter_error};
 use crate::server::Server;
-use crate::stores::{set_of, Stores};
-use crate::world::{last_of, Callback, World};
+use crate::stores::{Stores, set_of};
+use crate::world::{Callback, World, last_of};
 use crate::{DiskFault, Harm, Node, Promise, Role, Status, Store};
 use std::mem;
 
@@ -275,11 +275,11 @@ impl<N: Node> Server<N> {
 
     /// Returns the log as the library sees it.
     pub fn log(&self) -> LogView {
-        if let (Some(log), Some(node)) = (self.library().log, &self.node) {
-            if self.world().recovery.has_error {
-                let (base, entries) = log(node);
-                return self.world().log_in_memory(base, &entries);
-            }
+        if let (Some(log), Some(node)) = (self.library().log, &self.node)
+            && self.world().recovery.has_error
+        {
+            let (base, entries) = log(node);
+            return self.world().log_in_memory(base, &entries);
         }
         let mut log = self.flushed_log();
         if let (Some(last_index), Some(node)) = (self.library().last_index, &self.node) {

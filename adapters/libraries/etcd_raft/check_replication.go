@@ -279,7 +279,7 @@ func (s *server) owesEntries(f followerStep, open flow) bool {
 func (s *server) checkAppends(before view, messages []pbMessage, queued int) {
 	isForFollower := func(m pbMessage) bool { return get(m.Type) == pb.MsgApp || get(m.Type) == pb.MsgSnap }
 	if sent := from(messages, queued); slices.ContainsFunc(sent, isForFollower) {
-		s.checkReplication(&observation{call: call{kind: callReady}, before: before, after: s.current, sent: sent})
+		s.checkReplication(&observation{kind: callReady, before: before, after: s.current, sent: sent})
 	}
 	for _, m := range messages {
 		if get(m.Type) == pb.MsgApp && len(m.Entries) > 1 {

@@ -177,6 +177,6 @@ final class DiskFaults {
     if (faults.values().stream().noneMatch(Fault::isLong)) return;
     // A long fault has to end first, so a restart is not due yet.
     state.due = new ArrayList<>(hasStopped ? List.of() : state.due);
-    state.due.add(0, new Protocol.ListedEvent(RECOVERS, 0));
+    state.due.addFirst(new Protocol.ListedEvent(RECOVERS, 0));
   }
 }

@@ -46,7 +46,7 @@ abstract class Options {
   /** Returns the value of a setting in which the servers cannot differ. */
   <T> T common(Protocol.Setting setting, BiFunction<String, String, T> parse) {
     var values = cluster.nodes().stream().map(id -> cluster.value(setting, id)).distinct().toList();
-    if (values.size() == 1) return parse.apply(setting.option, values.get(0));
+    if (values.size() == 1) return parse.apply(setting.option, values.getFirst());
     throw refusal("option " + setting.option + " must be the same at all servers");
   }
 

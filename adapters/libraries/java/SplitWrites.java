@@ -83,7 +83,7 @@ final class SplitWrites<S> {
 
   /** Makes the oldest write durable, and adds the messages that have waited for it to sent. */
   void completeNext(List<Protocol.Message> sent) {
-    Write write = writes.remove(0);
+    Write write = writes.removeFirst();
     durable = write.result;
     sent.addAll(write.messages);
     awaited = Math.max(0, awaited - 1);

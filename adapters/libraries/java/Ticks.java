@@ -38,7 +38,7 @@ class Ticks extends Random {
       random.begin(SAMPLES.size() * RANGE / SAMPLE_SIZE);
       try {
         SAMPLES.add(timeoutWith.applyAsLong(random));
-      } catch (RuntimeException thrown) {
+      } catch (RuntimeException _) {
         return; // the runs report a server that cannot start
       }
     }

@@ -87,7 +87,7 @@ final class Adapter implements Protocol.Server {
   private void untilStop(Runnable part) {
     try {
       part.run();
-    } catch (Driver.Stop stop) {
+    } catch (Driver.Stop _) {
       host.finishFlush(); // the thread has waited for these writes before the error
       checks.afterStop();
       // Without a disk, the rules could not tell a loss from a sole voter's election at its restart.

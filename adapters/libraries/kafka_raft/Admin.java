@@ -39,7 +39,7 @@ final class Admin {
         .filter(id -> voters.contains(id) != members.voters().contains(id)).toList();
     boolean isJoint = members.outgoing() != null && !members.outgoing().isEmpty();
     if (changed.size() != 1 || isJoint) return;
-    int id = changed.get(0);
+    int id = changed.getFirst();
     boolean adds = !voters.contains(id);
     ApiMessage request = adds ? addition(Addresses.CLUSTER, Addresses.key(id))
         : RaftUtil.removeVoterRequest(Addresses.CLUSTER, Addresses.key(id));
@@ -75,7 +75,7 @@ final class Admin {
    */
   List<Protocol.OpenCall> openCalls() {
     if (changes.isEmpty()) return List.of();
-    String call = changes.get(0).adds ? "AddRaftVoter" : "RemoveRaftVoter";
+    String call = changes.getFirst().adds ? "AddRaftVoter" : "RemoveRaftVoter";
     return List.of(new Protocol.OpenCall(Promise.CHANGE_ENDS.key(), call));
   }
 

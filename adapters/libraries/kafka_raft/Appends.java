@@ -77,7 +77,7 @@ final class Appends {
       epoch = current;
       answers.add(new Protocol.Answer(command, "accepted", index, (long) epoch));
       return true;
-    } catch (NotLeaderException refusal) {
+    } catch (NotLeaderException _) {
       answers.add(new Protocol.Answer(command, "refused", null, null));
       return false;
     }

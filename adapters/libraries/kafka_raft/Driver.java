@@ -96,7 +96,7 @@ final class Driver {
         ticks, config);
     machine = new Machine(this, true);
     client.register(machine);
-    stopOnError(() -> client.initialize(settings.staticVoters, host, metrics, ignored -> {}));
+    stopOnError(() -> client.initialize(settings.staticVoters, host, metrics, _ -> {}));
     quorum = Internals.quorum(client);
     requests = Internals.requests(client);
     controlRecords = Internals.controlRecords(client);

@@ -75,7 +75,7 @@ final class Internals {
     } catch (ReflectiveOperationException | RuntimeException failure) {
       // A stack trace would bury the advice, since raft-ref shows only the last lines.
       System.err.printf("JDK %s does not let the adapter fix the order of Set.of (%s), so runs"
-          + " would not repeat: set JAVA_HOME to JDK 17%n",
+          + " would not repeat: set JAVA_HOME to JDK 25%n",
           Runtime.version().feature(), failure.getCause() == null ? failure : failure.getCause());
       System.exit(1);
     }
@@ -93,7 +93,7 @@ final class Internals {
       return (KafkaRaftClient<String>) constructor.newInstance(arguments);
     } catch (InvocationTargetException thrown) {
       throw new IllegalStateException(thrown.getCause());
-    } catch (ReflectiveOperationException | IllegalArgumentException cause) {
+    } catch (ReflectiveOperationException | IllegalArgumentException _) {
       throw unsupported("KafkaRaftClient has another constructor");
     }
   }

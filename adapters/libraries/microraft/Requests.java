@@ -55,7 +55,7 @@ final class Requests {
     Protocol.Members current = Views.members(node.getEffectiveMembers());
     var changed = nodes.stream().filter(id -> mode(id, wanted) != mode(id, current)).toList();
     if (changed.size() != 1 || !wanted.outgoing().isEmpty()) return;
-    int id = changed.get(0);
+    int id = changed.getFirst();
     change(new Endpoint(id), mode(id, wanted), node.getCommittedMembers().getLogIndex());
   }
 

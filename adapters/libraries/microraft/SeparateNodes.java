@@ -210,7 +210,7 @@ final class SeparateNodes {
   private static void refuses(String what, Runnable call) {
     try {
       call.run();
-    } catch (IllegalArgumentException | IllegalStateException expected) {
+    } catch (IllegalArgumentException | IllegalStateException _) {
       return;
     }
     Promise.VALIDATION.check(false, "%s is accepted", what);

@@ -49,7 +49,7 @@ final class SteppedExecutor implements RaftNodeExecutor {
   @Override
   public void schedule(Runnable task, long delay, TimeUnit unit) {
     Class<?> kind = task.getClass().getNestHost();
-    var tasks = scheduled.computeIfAbsent(kind.getSimpleName(), name -> new ArrayList<>());
+    var tasks = scheduled.computeIfAbsent(kind.getSimpleName(), _ -> new ArrayList<>());
     // The timer of an earlier election or leadership can only do what the new one does.
     if (task instanceof RaftNodeStatusAwareTask) tasks.clear();
     tasks.add(new Timer(task, unit.toMillis(delay)));

@@ -35,7 +35,7 @@ mod types;
 
 use api::{Raft, RaftState};
 use clients::Ends;
-use fingerprint::{digest, Activity, History, Visible};
+use fingerprint::{Activity, History, Visible, digest};
 use futures::FutureExt;
 use host::SharedHost;
 use messages::{Payload, Request};
@@ -216,7 +216,7 @@ impl Node {
         let (round, request) =
             match serde_json::from_str(payload).expect("a payload of this adapter") {
                 Payload::Response { call, response } => {
-                    return self.host.get().calls.resolve(from, call, response)
+                    return self.host.get().calls.resolve(from, call, response);
                 }
                 Payload::Request { round, request, .. } => (round, request.into_owned()),
             };

@@ -8,7 +8,7 @@
 use crate::network::Failure;
 use crate::promises::NO_WAIT_FOR_A_PEER;
 use crate::runtime::LONG_TIME;
-use crate::{api::RaftState, read_core, Node};
+use crate::{Node, api::RaftState, read_core};
 
 /// How many calls and timers in a row a wait may last.
 const MAX_WAITS: usize = 20;

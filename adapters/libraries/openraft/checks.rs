@@ -5,13 +5,13 @@
 //! A `Node` is one running server, and its `Host` is the simulated storage and network around it.
 //! `expect(PROMISE, holds, ...)` reports a breach to raft-ref.
 
+use crate::Node;
 use crate::api::{self, LogId};
 use crate::disk::Contents;
 use crate::host::Host;
 use crate::messages::{Request, Response};
 use crate::promises::*;
 use crate::protocol::Promise;
-use crate::Node;
 use openraft::{LogIdOptionExt, SnapshotPolicy};
 use std::fmt::Debug;
 
@@ -79,11 +79,7 @@ impl Host {
     fn configured_purge(&self, last: Option<LogId>) -> u64 {
         let (config, first) = (self.settings.config(self.id), self.disk.cached.purged.next_index());
         let end = last.next_index().saturating_sub(config.max_in_snapshot_log_to_keep);
-        if end >= first.saturating_add(config.purge_batch_size) {
-            end
-        } else {
-            0
-        }
+        if end >= first.saturating_add(config.purge_batch_size) { end } else { 0 }
     }
 
     /// Returns the furthest purge that is requested, or configured for a new snapshot.

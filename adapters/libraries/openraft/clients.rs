@@ -8,7 +8,7 @@ use crate::fingerprint::digest;
 use crate::promises::*;
 use crate::protocol::{Answer, AnsweredRead, Id, Members, OpenCall, Position};
 use crate::types::{everyone, index, members, nodes};
-use crate::{api, Node};
+use crate::{Node, api};
 use futures::channel::oneshot;
 use futures::future::{FutureExt, LocalBoxFuture};
 use openraft::{ChangeMembers, EmptyNode, LogIdOptionExt};

@@ -12,7 +12,7 @@ use crate::api::{self, Entry, LogId, SnapshotMeta, StoredMembership, Vote};
 use crate::fingerprint::digest;
 use crate::protocol::{Body, Id, Members, Message, Position};
 use crate::storage_errors::Outcome;
-use crate::types::{members, Membership, Terms};
+use crate::types::{Membership, Terms, members};
 use openraft::{EntryPayload, LogIdOptionExt};
 use std::collections::{BTreeMap, VecDeque};
 use std::{io, mem, rc::Rc};

@@ -62,11 +62,7 @@ impl Machine {
     /// Returns the last applied entry that metrics must show in place of `shown`. They may lag while
     /// a batch waits, since openraft may make several calls before it reports their result.
     pub fn due_in_metrics(&self, shown: Option<LogId>) -> Option<LogId> {
-        if self.is_waiting() {
-            shown.min(self.applied)
-        } else {
-            self.applied
-        }
+        if self.is_waiting() { shown.min(self.applied) } else { self.applied }
     }
 
     /// Lets the waiting batch of entries, if any, be applied.

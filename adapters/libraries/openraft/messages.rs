@@ -179,9 +179,5 @@ impl Host {
 
 /// Returns the round of a snapshot. Only the reply to a whole one, as in 0.10, can confirm a read.
 fn snapshot_round(round: u64) -> u64 {
-    if api::DESIGN.sends_chunks {
-        0
-    } else {
-        round
-    }
+    if api::DESIGN.sends_chunks { 0 } else { round }
 }

@@ -5,14 +5,14 @@
 //! until the response is delivered, or until the call fails or times out.
 
 use crate::api::{self, AppendRequest, Types, Vote, VoteResponse};
-use crate::fingerprint::{digest, Activity};
+use crate::fingerprint::{Activity, digest};
 use crate::host::SharedHost;
-use crate::messages::{last_of, Appended, Payload, Request, Response};
+use crate::messages::{Appended, Payload, Request, Response, last_of};
 use crate::protocol::Id;
 use futures::channel::oneshot;
 use openraft::{EmptyNode, RaftNetworkFactory};
 use std::borrow::Cow;
-use std::collections::{btree_map::Entry, BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, btree_map::Entry};
 use std::mem;
 
 /// The number of events `raft.tick` after which the transport gives up a call.

@@ -6,7 +6,7 @@
 //! openraft's documentation.
 
 use crate::types::{everyone, members, nodes};
-use crate::{clients::Ends, promises::CHANGE_RESULT, Node};
+use crate::{Node, clients::Ends, promises::CHANGE_RESULT};
 use futures::FutureExt;
 use openraft::{ChangeMembers, LogIdOptionExt};
 use std::collections::BTreeSet;

@@ -15,8 +15,8 @@ use crate::host::{Host, SharedHost};
 use crate::protocol::{self, About, Body, Effects, Event, Id, Init, ListedEvent, Message};
 use crate::protocol::{DiskHealth, Position, Role, Server, State};
 use crate::settings::Settings;
-use crate::storage_errors::{Operation, DISK_RECOVERS, START};
-use crate::{types::index, Node};
+use crate::storage_errors::{DISK_RECOVERS, Operation, START};
+use crate::{Node, types::index};
 use std::mem;
 
 pub const SHUTDOWN: &str = "Raft.shutdown";

@@ -4,7 +4,7 @@
 
 use futures::channel::oneshot::{self, Receiver};
 use futures::executor::{LocalPool, LocalSpawner};
-use futures::future::{poll_fn, FutureExt, LocalBoxFuture};
+use futures::future::{FutureExt, LocalBoxFuture, poll_fn};
 use futures::task::LocalSpawnExt;
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;

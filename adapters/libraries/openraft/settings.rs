@@ -6,10 +6,10 @@ use crate::machine::SNAPSHOT_BYTES;
 use crate::network::Transport;
 use crate::protocol::{About, Id, Init, PerServer, Setting};
 use crate::timers::sample_timeouts;
-use crate::types::{nodes, Membership, Terms};
+use crate::types::{Membership, Terms, nodes};
 use crate::{api, events, promises};
 use openraft::Config;
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 use std::str::FromStr;
 use std::sync::{Arc, LazyLock};
 

@@ -8,7 +8,7 @@
 use crate::api::{self, LogId};
 use crate::disk::{Contents, Store, Write};
 use crate::host::{Host, SharedHost};
-use crate::runtime::{idle, Executor};
+use crate::runtime::{Executor, idle};
 use crate::settings::Durable;
 use crate::{promises::SNAPSHOT_COVERS_PURGE, protocol::Position, types::index};
 use std::ops::RangeBounds;

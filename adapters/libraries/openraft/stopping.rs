@@ -5,7 +5,7 @@
 //! begins in whatever state the run has reached, and its messages and writes are discarded.
 //! `expect` reports a breach. process.rs has the stops that raft-ref sees.
 
-use crate::api::{self, errors::Fatal, AppendRequest, Entry, LogId, Vote, VoteRequest};
+use crate::api::{self, AppendRequest, Entry, LogId, Vote, VoteRequest, errors::Fatal};
 use crate::host::{Host, SharedHost};
 use crate::messages::{Appended, Chunk, Request, Response};
 use crate::network::Transport;
@@ -14,7 +14,7 @@ use crate::protocol::Position;
 use crate::runtime::{Executor, LONG_TIME};
 use crate::storage_errors::Operation::{self, *};
 use crate::types::index;
-use crate::{machine, Node};
+use crate::{Node, machine};
 use futures::FutureExt;
 use openraft::{EntryPayload, LogIdOptionExt, ServerState};
 use std::{mem, time::Duration};

@@ -9,7 +9,7 @@ use crate::fingerprint::Activity;
 use crate::network::Failure;
 use crate::protocol::{Event, Id};
 use crate::runtime::{LONG_TIME, SEED};
-use crate::{api, Node};
+use crate::{Node, api};
 use openraft::{Config, RaftTypeConfig};
 use std::time::Duration;
 
@@ -37,11 +37,7 @@ impl Node {
             self.executor.run();
         }
         self.executor.fire_timers(|| self.host.get().calls.note_timer());
-        if had_chunk {
-            Activity::Other
-        } else {
-            Activity::Tick
-        }
+        if had_chunk { Activity::Other } else { Activity::Tick }
     }
 
     /// Lets a tenth of `election_timeout_min` pass, and fires the timers that are due.
@@ -87,7 +83,10 @@ impl Node {
 
     /// Returns a function that tells after `event` whether it has reset the election timer, which
     /// runs from the last update of the vote.
-    pub fn watch_election_timer(&mut self, event: &Event) -> impl FnOnce(&Self) -> &'static str {
+    pub fn watch_election_timer(
+        &mut self,
+        event: &Event,
+    ) -> impl FnOnce(&Self) -> &'static str + use<> {
         self.executor.advance_clock(Duration::from_nanos(1)); // so that each update shows
         let before = self.core.vote_last_modified();
         // A round of pre-votes has a private timer.

@@ -42,12 +42,12 @@ mod timers;
 use calls::Call;
 use protobuf::Message as _;
 use raft::eraftpb::{self, MessageType::*};
-use raft::{Config, Progress, RawNode, StateRole, INVALID_ID};
+use raft::{Config, INVALID_ID, Progress, RawNode, StateRole};
 use raft_ref_kit::parts::LogView;
 use raft_ref_kit::protocol::{self, *};
 use read_errors::{Armed, ReadErrors};
 use reads::PendingReads;
-use settings::{Settings, ELECTION_TICKS};
+use settings::{ELECTION_TICKS, Settings};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::rc::Rc;
 use storage::{Image, Store};
@@ -362,7 +362,7 @@ impl Peer {
     /// Returns the other servers whose replication progress matches.
     fn followers(&self, matches: fn(&Progress) -> bool) -> BTreeSet<Id> {
         let raft = &self.node.raft;
-        let found = raft.prs().iter().filter(|(&id, progress)| id != raft.id && matches(progress));
+        let found = raft.prs().iter().filter(|&(&id, progress)| id != raft.id && matches(progress));
         found.map(|(&id, _)| id).collect()
     }
 

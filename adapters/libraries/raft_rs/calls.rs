@@ -7,7 +7,7 @@
 //! `check_*`.
 
 use crate::protocol::Id;
-use crate::{storage::Store, Peer};
+use crate::{Peer, storage::Store};
 use raft::eraftpb::{Message, MessageType};
 use raft::{Progress, ProgressState, RawNode, SnapshotStatus, StateRole};
 

@@ -8,9 +8,9 @@
 use crate::calls::{Call, Completed};
 use crate::model_members::election_result;
 use crate::settings::{CAMPAIGN_TICKS, ELECTION_TICKS};
-use crate::{storage::is_change, Peer};
+use crate::{Peer, storage::is_change};
 use raft::eraftpb::MessageType::{self, *};
-use raft::{eraftpb::Message, StateRole::*, CAMPAIGN_TRANSFER, INVALID_ID};
+use raft::{CAMPAIGN_TRANSFER, INVALID_ID, StateRole::*, eraftpb::Message};
 use std::collections::BTreeSet;
 
 const FROM_LEADER: &[MessageType] = &[MsgAppend, MsgHeartbeat, MsgSnapshot];

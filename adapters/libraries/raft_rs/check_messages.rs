@@ -5,8 +5,8 @@
 //! These checks run after every call of a `Peer`, a `RawNode` with its application. `Completed` has
 //! that call and the messages that it has made. `require!` reports a broken promise of the library.
 
-use crate::calls::{Call, Completed};
 use crate::Peer;
+use crate::calls::{Call, Completed};
 use raft::eraftpb::MessageType::*;
 
 impl Peer {

@@ -5,11 +5,11 @@
 //! `Ready` through this module. `require!(PROMISE, condition, ...)` reports a broken promise of the
 //! library's documentation to raft-ref.
 
-use crate::calls::Completed;
-use crate::storage::{position_of, Store};
 use crate::Peer;
+use crate::calls::Completed;
+use crate::storage::{Store, position_of};
 use protobuf::Message as _;
-use raft::{prelude::*, util::entry_approximate_size, LightReady, SoftState, NO_LIMIT};
+use raft::{LightReady, NO_LIMIT, SoftState, prelude::*, util::entry_approximate_size};
 use std::hash::{Hash, Hasher};
 
 /// What the application knows from the `Ready`s so far.

@@ -8,10 +8,10 @@
 
 use crate::calls::{Call, Completed, Replication};
 use crate::model_members::quorum_index;
-use crate::{check_ready::excessive_size, protocol::Id, Peer};
-use raft::eraftpb::MessageType::*;
+use crate::{Peer, check_ready::excessive_size, protocol::Id};
 use raft::ProgressState::{self, Probe, Replicate, Snapshot};
-use raft::{prelude::*, StateRole};
+use raft::eraftpb::MessageType::*;
+use raft::{StateRole, prelude::*};
 
 impl Peer {
     /// Checks a call, before which the messages `waiting` were made.
@@ -32,7 +32,7 @@ impl Peer {
         let raft = &self.node.raft;
         probed.retain(|&id, _| raft.prs().get(id).is_some());
         in_flight.retain(|&id, _| raft.prs().get(id).is_some_and(|it| it.state == Replicate));
-        for (&id, now) in raft.prs().iter().filter(|(&id, _)| id != raft.id) {
+        for (&id, now) in raft.prs().iter().filter(|&(&id, _)| id != raft.id) {
             let Some(old) = done.earlier(id) else {
                 require!(RECENT_ACTIVE, now.recent_active, "the new member {id} is not active");
                 require_eq!(ACKNOWLEDGEMENT, now.matched, 0, "the matched index of server {id}");

@@ -7,10 +7,10 @@
 
 use crate::calls::{Call, Completed};
 use crate::model_members::election_result;
-use crate::storage::{is_change, Store};
-use crate::{reads, Peer};
+use crate::storage::{Store, is_change};
+use crate::{Peer, reads};
 use raft::eraftpb::MessageType::*;
-use raft::{prelude::*, Error, Result, StateRole, INVALID_ID, NO_LIMIT};
+use raft::{Error, INVALID_ID, NO_LIMIT, Result, StateRole, prelude::*};
 
 impl Peer {
     /// Passes a message to the node, and checks the result.
@@ -24,7 +24,7 @@ impl Peer {
             MsgPropose => {
                 return drop(
                     self.submit(Call::Step(&header), size, &mut |node| node.step(message.clone())),
-                )
+                );
             }
             MsgHup | MsgBeat | MsgUnreachable | MsgSnapStatus | MsgCheckQuorum => {
                 Err(Error::StepLocalMsg)

@@ -10,10 +10,10 @@ use crate::calls::Call;
 use crate::members::single_change;
 use crate::odd_requests::{self, REDUNDANT_CHANGES, TRANSITIONS};
 use crate::protocol::{CustomEvent, Id, ListedEvent, Role};
-use crate::read_errors::{DISK_RECOVERS, READS_FAIL, READ_ERROR, START, TERM_UNAVAILABLE};
-use crate::{models, settings::Settings, Peer};
+use crate::read_errors::{DISK_RECOVERS, READ_ERROR, READS_FAIL, START, TERM_UNAVAILABLE};
+use crate::{Peer, models, settings::Settings};
 use raft::eraftpb::MessageType::*;
-use raft::{prelude::*, Error, GetEntriesContext, ProgressState, INVALID_ID};
+use raft::{Error, GetEntriesContext, INVALID_ID, ProgressState, prelude::*};
 
 /// An id that no server has.
 pub const NON_MEMBER: Id = 99;

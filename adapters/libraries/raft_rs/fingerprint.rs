@@ -4,9 +4,9 @@
 //! remaining state of raft-rs and of the application around it that affects later steps. Hash maps
 //! are sorted first, so that equal states have equal hashes.
 
-use crate::{settings::ELECTION_TICKS, Peer};
+use crate::{Peer, settings::ELECTION_TICKS};
 use raft::Progress;
-use std::collections::{hash_map::DefaultHasher, BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, hash_map::DefaultHasher};
 use std::hash::{Hash, Hasher};
 use std::io::Write;
 

@@ -7,7 +7,7 @@
 //! after a read began.
 
 use crate::protocol::{self, Body, Position};
-use crate::{members, reads, storage::describe_entry, Peer};
+use crate::{Peer, members, reads, storage::describe_entry};
 use protobuf::Message as _;
 use raft::eraftpb::{Message, MessageType::*};
 use raft_ref_kit::parts::{from_hex, push_hex};

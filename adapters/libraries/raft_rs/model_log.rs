@@ -6,11 +6,11 @@
 //! difference as a broken promise of the library's documentation.
 
 use crate::check_ready::excessive_size;
-use crate::models::{flush, node, Random};
+use crate::models::{Random, flush, node};
 use crate::protocol::Position;
-use crate::storage::{position_of, snapshot, Store};
-use raft::{prelude::*, storage::MemStorage, StorageError::*};
-use raft::{GetEntriesContext, Inflights, RaftLog, Result, NO_LIMIT};
+use crate::storage::{Store, position_of, snapshot};
+use raft::{GetEntriesContext, Inflights, NO_LIMIT, RaftLog, Result};
+use raft::{StorageError::*, prelude::*, storage::MemStorage};
 use std::collections::VecDeque;
 use std::panic::{self, AssertUnwindSafe};
 

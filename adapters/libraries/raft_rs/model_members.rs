@@ -6,11 +6,11 @@
 //! documentation. The checks of running servers use the same model of quorums.
 
 use crate::members::{self, single_change};
-use crate::models::{message, node, Random};
+use crate::models::{Random, message, node};
 use crate::protocol::{Id, Members, Position};
 use crate::storage::snapshot;
 use raft::eraftpb::{ConfChangeTransition::*, ConfChangeType::*};
-use raft::{prelude::*, Changer, ProgressTracker};
+use raft::{Changer, ProgressTracker, prelude::*};
 use std::collections::BTreeSet;
 
 const SERVERS: Id = 9;

@@ -5,11 +5,11 @@
 //! and `require_eq!` report a broken promise of the library's documentation to raft-ref.
 
 use crate::members::single_change;
-use crate::models::{flush, make_leader, message, node, proposal, try_node, Random};
-use crate::storage::{is_change, Store};
+use crate::models::{Random, flush, make_leader, message, node, proposal, try_node};
+use crate::storage::{Store, is_change};
 use protobuf::Message as _;
 use raft::eraftpb::MessageType::*;
-use raft::{prelude::*, StateRole, NO_LIMIT};
+use raft::{NO_LIMIT, StateRole, prelude::*};
 use std::ops::Range;
 
 pub fn compare(random: &mut Random) {

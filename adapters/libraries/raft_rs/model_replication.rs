@@ -4,11 +4,11 @@
 //! `node(3)` is a new server 1 of three voters, and `flush` handles its next `Ready`. `require!`
 //! and `require_eq!` report a broken promise of the library's documentation to raft-ref.
 
-use crate::models::{flush, make_leader, message, node, Random};
+use crate::models::{Random, flush, make_leader, message, node};
 use crate::protocol::Position;
-use crate::storage::{snapshot, Store};
+use crate::storage::{Store, snapshot};
 use raft::eraftpb::MessageType::*;
-use raft::{prelude::*, ProgressState, StateRole};
+use raft::{ProgressState, StateRole, prelude::*};
 
 /// A term after those of all random logs.
 const LATE_TERM: u64 = 30;

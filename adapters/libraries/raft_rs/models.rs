@@ -8,7 +8,7 @@
 use crate::protocol::{BrokenPromise, Id, Members, Position};
 use crate::storage::{Image, Store};
 use crate::{model_log, model_members, model_node, model_replication, new_node, promises};
-use raft::{prelude::*, Result};
+use raft::{Result, prelude::*};
 use std::sync::OnceLock;
 
 /// Reports the promises that the comparisons break. They depend on no server, so they run once.

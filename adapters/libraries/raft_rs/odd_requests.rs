@@ -8,9 +8,9 @@
 use crate::members::single_change;
 use crate::model_replication::replicating_leader;
 use crate::models::{flush, message};
-use crate::{check_ready::excessive_size, events::NON_MEMBER, protocol::Members, Peer};
+use crate::{Peer, check_ready::excessive_size, events::NON_MEMBER, protocol::Members};
 use raft::eraftpb::{ConfChangeTransition::*, ConfChangeType::*, MessageType::*};
-use raft::{prelude::*, INVALID_ID};
+use raft::{INVALID_ID, prelude::*};
 
 /// The transitions that the argument of the event `empty_change` selects.
 pub const TRANSITIONS: [ConfChangeTransition; 3] = [Auto, Implicit, Explicit];

@@ -5,8 +5,8 @@
 //! server, a `Peer`, and not as a bug. The library never writes, so no other call of the disk can
 //! return an error to it.
 
-use crate::protocol::{expected_panic, DiskHealth, ListedEvent};
-use crate::{storage::Store, Peer};
+use crate::protocol::{DiskHealth, ListedEvent, expected_panic};
+use crate::{Peer, storage::Store};
 use raft::{RawNode, Result, StorageError};
 use std::cell::RefCell;
 use std::mem;

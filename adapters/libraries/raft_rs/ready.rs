@@ -10,10 +10,10 @@
 
 use crate::calls::Call;
 use crate::protocol::{self, Applied, Position};
-use crate::storage::{describe_entry, is_change, position_of, Image};
-use crate::{members, split_writes::Parts, Peer};
+use crate::storage::{Image, describe_entry, is_change, position_of};
+use crate::{Peer, members, split_writes::Parts};
 use protobuf::Message as _;
-use raft::{prelude::*, INVALID_ID};
+use raft::{INVALID_ID, prelude::*};
 
 /// A write that the disk has not completed.
 #[derive(Default)]

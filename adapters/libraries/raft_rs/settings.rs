@@ -10,7 +10,7 @@ use crate::max_apply_unpersisted_log_limit::UnpersistedLimit;
 use crate::messages::{FORWARDED_COMMAND, FORWARDED_TRANSFER};
 use crate::protocol::{About, Id, Init, PerServer, Setting};
 use crate::{events, promises};
-use raft::{Config, ReadOnlyOption, NO_LIMIT};
+use raft::{Config, NO_LIMIT, ReadOnlyOption};
 use std::{collections::BTreeSet, fmt, str::FromStr};
 
 pub const HEARTBEAT_TICKS: usize = 2;
@@ -178,7 +178,7 @@ impl Settings {
     }
 
     /// Returns the ids of all servers, whether they are members or not.
-    pub fn servers(&self) -> impl Iterator<Item = Id> {
+    pub fn servers(&self) -> impl Iterator<Item = Id> + use<> {
         1..=self.configs.len() as Id
     }
 
@@ -198,11 +198,7 @@ impl Settings {
 
     /// Returns the maximum number of entries in one turn of the apply thread.
     pub fn apply_batch(&self) -> usize {
-        if self.has_wide_limits {
-            usize::MAX
-        } else {
-            1
-        }
+        if self.has_wide_limits { usize::MAX } else { 1 }
     }
 }
 

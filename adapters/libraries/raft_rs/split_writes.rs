@@ -6,7 +6,7 @@
 //! the hard state in this order, and does not ask for an atomic write.
 
 use crate::storage::Image;
-use raft::{prelude::*, INVALID_ID};
+use raft::{INVALID_ID, prelude::*};
 
 /// The parts of a `Ready` that precede its hard state.
 pub struct Parts {

@@ -8,7 +8,7 @@
 use crate::protocol::{self, Members, Position};
 use crate::read_errors::{Read, ReadErrors};
 use crate::{faults::Faults, members};
-use raft::{prelude::*, storage::MemStorage, GetEntriesContext, Result, StorageError};
+use raft::{GetEntriesContext, Result, StorageError, prelude::*, storage::MemStorage};
 use raft_ref_kit::parts::LogView;
 use std::cell::{Ref, RefCell};
 use std::rc::Rc;

@@ -3,10 +3,10 @@
 //! One `tick` drives all timers. So the adapter sets the public counter of the election timer
 //! before it ticks, which keeps that timer apart from the heartbeats.
 
+use crate::Peer;
 use crate::calls::Call;
 use crate::settings::{CAMPAIGN_TICKS, ELECTION_TICKS, HEARTBEAT_TICKS};
-use crate::Peer;
-use raft::{eraftpb::MessageType::MsgHeartbeat, SnapshotStatus};
+use raft::{SnapshotStatus, eraftpb::MessageType::MsgHeartbeat};
 use std::collections::BTreeSet;
 
 impl Peer {

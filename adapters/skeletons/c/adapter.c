@@ -5,16 +5,15 @@
 
 #define _POSIX_C_SOURCE 200809L
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-enum { MAX_SERVERS = 15 };
+constexpr int MAX_SERVERS = 15;
 
 /* List the fields of the state and the events that you cannot provide. */
-static json_t *about(void) {
+static json_t *about() {
     return json_pack("{ss s[] s[] s[ss]}", "name", "example in C", "unobservable", "unsupported",
                      "reports", "applied", "election_timer");
 }
@@ -27,7 +26,7 @@ static json_t *outbox; /* the messages of the current event */
 static const char *timer; /* what that event has done to the election timer */
 
 /* Call this when your server resets its election timer, or do not report election_timer. */
-static void reset_timer(void) { timer = "reset"; }
+static void reset_timer() { timer = "reset"; }
 
 struct server {
     int id, count, term, vote, commit, last_applied;
@@ -126,8 +125,7 @@ static void receive(struct server *s, int from, const char *kind, json_t *m) {
 
 /* Makes s, which is zeroed or was in use, server id of 1 to count, with an empty disk. options has
  * the values of --option. */
-static void server_reset(struct server *s, int id, int count, json_t *options) {
-    (void)options;
+static void server_reset(struct server *s, int id, int count, [[maybe_unused]] json_t *options) {
     json_decref(s->log);
     *s = (struct server){.id = id, .count = count, .role = "follower", .log = json_array()};
 }
@@ -175,7 +173,7 @@ static void server_propose(struct server *s, const char *command) {
 }
 
 static void server_deliver(struct server *s, int from, const char *payload) {
-    json_t *m = json_loads(payload, 0, NULL);
+    json_t *m = json_loads(payload, 0, nullptr);
     receive(s, from, text(m, "kind"), json_object_get(m, "fields"));
     json_decref(m);
 }
@@ -256,11 +254,11 @@ static json_t *answer(const char *type, json_t *request) {
                                   "election_timer", timer));
 }
 
-int main(void) {
+int main() {
     FILE *replies = fdopen(dup(STDOUT_FILENO), "w");
     dup2(STDERR_FILENO, STDOUT_FILENO); /* for all other output */
     outbox = json_array();
-    for (json_t *request; (request = json_loadf(stdin, JSON_DISABLE_EOF_CHECK, NULL));) {
+    for (json_t *request; (request = json_loadf(stdin, JSON_DISABLE_EOF_CHECK, nullptr));) {
         const char *type = text(request, "type");
         json_t *reply = json_pack("{ss+ sO}", "type", type, "_ok",
                                   "in_reply_to", json_object_get(request, "msg_id"));

@@ -349,7 +349,7 @@ final class Protocol {
   private static Simulator findSimulator() {
     try {
       return (Simulator) Class.forName("Simulation$Handler").getDeclaredConstructor().newInstance();
-    } catch (ClassNotFoundException absent) {
+    } catch (ClassNotFoundException _) {
       return null;
     } catch (ReflectiveOperationException cause) {
       throw new IllegalStateException("Simulation.java does not fit Protocol.java", cause);

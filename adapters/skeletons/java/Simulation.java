@@ -134,7 +134,7 @@ final class Simulation {
 
   /** Keeps a copy of a run whose last step has this rare kind. */
   void keep(SimulationRun run, SimulationCounts.Kind kind) {
-    boolean isNew = kept.isEmpty() || kept.get(kept.size() - 1).kind != kind;
+    boolean isNew = kept.isEmpty() || kept.getLast().kind != kind;
     if (isNew && run.moves.size() < LONGEST_KEPT) {
       kept.add(new Kept(new SimulationRun(run, run.mix), kind));
     }

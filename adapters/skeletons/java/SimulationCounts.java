@@ -53,7 +53,7 @@ final class SimulationCounts extends SimulationHashes {
     if (recent[slot] == null || recent[slot].key != key) recent[slot] = kinds.get(key);
     Kind kind = recent[slot];
     if (kind == null) {
-      kind = new Kind(key, contexts.computeIfAbsent(contextKey, absent -> new Context()));
+      kind = new Kind(key, contexts.computeIfAbsent(contextKey, _ -> new Context()));
       kind.context.outcomes++;
       kinds.put(key, kind);
     }

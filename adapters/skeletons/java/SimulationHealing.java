@@ -36,7 +36,7 @@ final class SimulationHealing extends SimulationHashes {
     scripts.isHealing = true;
     scripts.slowDisks = scripts.slowAppliers = down;
     for (int id : sim.everyone.ids()) run.cut[id] = down.has(id) ? sim.everyone : down;
-    while (!run.isFifo() && !run.pending.isEmpty()) run.delay(run.pending.get(0));
+    while (!run.isFifo() && !run.pending.isEmpty()) run.delay(run.pending.getFirst());
     String workload = "none";
     long symptom = recover();
     if (symptom == 0 && scripts.leader() != 0 && !run.mix.workload().equals("none")) {

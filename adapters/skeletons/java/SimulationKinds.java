@@ -127,7 +127,7 @@ final class SimulationKinds extends SimulationHashes {
 
   /** Returns the kind of a message that a step sends or leaves waiting for the disk, or 0. */
   private static long answerOf(SimulationRun.Step step) {
-    if (!step.messages.isEmpty()) return step.messages.get(0).kind;
+    if (!step.messages.isEmpty()) return step.messages.getFirst().kind;
     int count = step.now.waiting.size();
     boolean isNew = step.now.writes > step.before.writes || count > step.before.waiting.size();
     return count > 0 && isNew ? new SimulationMessage(step.now.waiting.get(count - 1)).kind : 0;

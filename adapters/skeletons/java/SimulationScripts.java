@@ -86,7 +86,7 @@ final class SimulationScripts {
   }
 
   private int lastNode() {
-    return run.moves.get(run.moves.size() - 1).node;
+    return run.moves.getLast().node;
   }
 
   /** May interrupt the exchange of messages after a rare or critical step, and keeps a rare run. */
@@ -318,10 +318,10 @@ final class SimulationScripts {
   /** Returns a message that can arrive, or null. It delays messages on links that are cut. */
   private SimulationMessage nextMessage(boolean mayReorder) {
     while (!run.pending.isEmpty()) {
-      SimulationMessage message = run.pending.get(0);
+      SimulationMessage message = run.pending.getFirst();
       if (mayReorder && sim.chance(mix.reordering())) {
         message = sim.oneOf(run.pending);
-        if (run.isFifo()) message = run.onLink(message).get(0);
+        if (run.isFifo()) message = run.onLink(message).getFirst();
       }
       if (!run.cut[message.from].has(message.to)) return message;
       run.delay(message);

@@ -10,10 +10,10 @@
 #[path = "simulation.rs"]
 mod simulation;
 
-use serde::{ser::SerializeMap, Deserialize, Serialize, Serializer};
-use serde_json::{json, Value};
+use serde::{Deserialize, Serialize, Serializer, ser::SerializeMap};
+use serde_json::{Value, json};
 use std::cell::RefCell;
-use std::collections::{hash_map::DefaultHasher, BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, hash_map::DefaultHasher};
 use std::hash::{Hash, Hasher};
 use std::io::{self, Write};
 use std::panic::{self, AssertUnwindSafe};
@@ -851,10 +851,9 @@ pub fn expected_panic(work: impl FnOnce(), is_expected: impl Fn(&str) -> bool) -
 }
 
 fn record_panics() {
-    let print_stack = panic::take_hook(); // Rust 1.63 has no std::backtrace
+    let print_stack = panic::take_hook();
     panic::set_hook(Box::new(move |info| {
-        let formatted = info.payload().downcast_ref::<String>().map(String::as_str);
-        let text = formatted.or_else(|| info.payload().downcast_ref().copied()).unwrap_or("");
+        let text = info.payload_as_str().unwrap_or("");
         let (path, line) = info.location().map_or(("", 0), |at| (at.file(), at.line()));
         let file = path.rsplit(['/', '\\']).next().unwrap_or(path); // the same on every machine
         PANIC.lock().unwrap().get_or_insert(format!("panic at {file}:{line}: {text}"));

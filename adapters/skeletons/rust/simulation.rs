@@ -28,8 +28,8 @@ pub use kinds::Counts;
 
 use crate::protocol;
 use healing::{Healing, Workload};
-use protocol::{malformed, About, Cluster, Effects, Event, Id, Line, Outcome, Position};
-use protocol::{Server, State, NOT_SUPPORTED, PANIC};
+use protocol::{About, Cluster, Effects, Event, Id, Line, Outcome, Position, malformed};
+use protocol::{NOT_SUPPORTED, PANIC, Server, State};
 use random::Random;
 use run::{Input, Move, Run};
 use scripts::Action;

@@ -3,7 +3,7 @@
 //! raft-ref, which gives the verdict.
 
 use super::kinds::Step;
-use super::protocol::{self, number_in, Event, Id};
+use super::protocol::{self, Event, Id, number_in};
 use super::run::Run;
 
 /// An entry with the number in its command, or 0.

@@ -4,7 +4,7 @@
 use super::kinds::{bits, hash, membership, order, text};
 use super::protocol::{Id, Role};
 use super::run::{ByServer, Run};
-use super::{view::Set, Returned};
+use super::{Returned, view::Set};
 use serde::{Deserialize, Serialize};
 
 /// What a cluster is asked to do once it has recovered.

@@ -3,10 +3,10 @@
 //! read. The run then counts as surprising, and is returned to raft-ref for the verdict.
 
 use super::commits::Commits;
-use super::kinds::{bits, hash, order, Step};
+use super::kinds::{Step, bits, hash, order};
 use super::protocol::{Applied, Event, Id, Position};
 use super::run::{ByServer, Run};
-use super::view::{command_number, Members, Message, Set};
+use super::view::{Members, Message, Set, command_number};
 use std::rc::Rc;
 
 /// A vector clock: for each server, the last of its moves that can have had an influence.

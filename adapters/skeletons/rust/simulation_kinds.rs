@@ -4,10 +4,10 @@
 //! as "a quorum stores the entry, which is of the leader's term". No outcome counts as wrong here.
 //! A new outcome is the more surprising, the more often its context has had the same few outcomes.
 
-use super::protocol::{Effects, Event, Id, Position};
-use super::run::{type_of, Input, Run};
-use super::view::{command_number, Members, Message, View};
 use super::Returned;
+use super::protocol::{Effects, Event, Id, Position};
+use super::run::{Input, Run, type_of};
+use super::view::{Members, Message, View, command_number};
 use std::hash::{BuildHasherDefault, Hasher};
 use std::{cell::Cell, collections::HashMap, rc::Rc};
 

@@ -3,12 +3,12 @@
 //! only moves that raft-ref can replay.
 
 use super::history::History;
-use super::kinds::{panic_symptom, Step};
+use super::kinds::{Step, panic_symptom};
 use super::protocol::{Effects, Event, Id, PANIC};
 use super::scripts::Choices;
 use super::view::{Members, Message, Set, View};
 use super::{Kept, Mix, Network, Returned, Simulator};
-use serde::{ser::SerializeMap, Serialize, Serializer};
+use serde::{Serialize, Serializer, ser::SerializeMap};
 use std::cell::Cell;
 use std::panic::{self, AssertUnwindSafe};
 use std::rc::Rc;
@@ -271,7 +271,7 @@ impl<'a> Run<'a> {
     }
 
     /// Returns the messages in flight with the same sender and receiver, the oldest pending first.
-    pub fn on_link(&self, message: &Message) -> impl Iterator<Item = &Rc<Message>> {
+    pub fn on_link(&self, message: &Message) -> impl Iterator<Item = &Rc<Message>> + use<'_> {
         let link = (message.from, message.to);
         self.pending.iter().chain(&self.delayed).filter(move |it| (it.from, it.to) == link)
     }

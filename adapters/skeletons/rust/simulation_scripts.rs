@@ -4,7 +4,7 @@
 
 use super::kinds::Step;
 use super::protocol::{CustomEvent, Event, Id};
-use super::run::{type_of, ByServer, Input, Run};
+use super::run::{ByServer, Input, Run, type_of};
 use super::view::{Message, Set};
 use super::{Kept, LONGEST_KEPT, RARITY};
 use serde::Deserialize;

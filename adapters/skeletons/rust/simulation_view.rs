@@ -3,7 +3,7 @@
 
 use super::kinds::{bits, hash, text};
 use super::protocol::{self, Body, Entry, Id, ListedEvent, Position, Reads, Role, Stored};
-use super::{history::Clock, Simulator};
+use super::{Simulator, history::Clock};
 use serde::Deserialize;
 use std::collections::BTreeSet;
 use std::ops::{BitAnd, BitOr, BitXor, Not, Sub};

@@ -1,6 +1,6 @@
 # Add the sources and headers of your Raft, such as $(wildcard ../src/*.[ch]).
 SOURCES = adapter.c
-CFLAGS ?= -O2 -g -Wall -Wextra
+CFLAGS ?= -std=gnu23 -O2 -g -Wall -Wextra
 
 adapter: $(SOURCES) Makefile
 	$(CC) $(CPPFLAGS) $(CFLAGS) $(LDFLAGS) -o $@ $(filter %.c,$^) $(LDLIBS) -ljansson

@@ -21,13 +21,6 @@ from tests.support.partial_plans import exit_codes_of_timed_searches
 pytestmark = pytest.mark.slow("adapters")
 
 
-DEBIANS_CRATES = """
-[source]
-crates-io.replace-with = "debian"
-debian.directory = "/usr/share/cargo/registry"
-"""
-
-
 OLDER_TERM_CHECKS = {
     "go": ("adapter.go", " && s.termAt(index) == s.term"),
     "rust": ("adapter.rs", " && self.term_at(index) == self.term"),
@@ -43,9 +36,7 @@ def built(
     skeleton = SKELETONS[language]
     assert run(["adapter", "new", "--lang", language, str(tmp_path / "mine")]) == 0
     monkeypatch.chdir(tmp_path / "mine")
-    monkeypatch.setenv("PATH", f"{Path(sys.executable).parent}:/usr/bin", prepend=os.pathsep)
-    monkeypatch.setenv("CARGO_HOME", str(tmp_path))
-    (tmp_path / "config.toml").write_text(DEBIANS_CRATES)
+    monkeypatch.setenv("PATH", str(Path(sys.executable).parent), prepend=os.pathsep)
     if with_figure_8:
         name, condition = OLDER_TERM_CHECKS[language]
         source = Path(name).read_text()
@@ -54,7 +45,7 @@ def built(
     if skeleton.build:
         build = ["sh", "-c", skeleton.build]
         done = subprocess.run(build, capture_output=True, text=True, check=False)  # noqa: S603
-        assert (done.returncode, "warning" in done.stderr) == (0, False), done.stderr
+        assert (done.returncode, "warning" in done.stderr.lower()) == (0, False), done.stderr
     return ["--json", "report.json", "--", *shlex.split(skeleton.run)]
 
 

@@ -57,7 +57,7 @@ def test_an_example_passes_the_self_test_and_its_linters(name, tmp_path, monkeyp
     assert run(["adapter", "test"]) == 0
     if name == "raft-rs":
         succeed("cargo clippy --release --no-deps -- -D warnings", tmp_path / "raft-check")
-        succeed("rustfmt --check --edition 2021 adapter.rs", EXAMPLES / name / "raft-check")
+        succeed("rustfmt --check --edition 2024 adapter.rs", EXAMPLES / name / "raft-check")
     else:
         assert succeed("go vet . && gofmt -l .", tmp_path / "raft-check") == ""
 

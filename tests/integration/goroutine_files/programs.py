@@ -20,7 +20,7 @@ def build(folder, *modules):
         pytest.skip("needs Go")
     shutil.copytree(Path(__file__).with_name("program"), folder, dirs_exist_ok=True)
     (folder / "go.mod").write_text(
-        "module example.com/program\ngo 1.26\nrequire raftref/goroutines v0.0.0\n"
+        "module example.com/program\ngo 1.27\nrequire raftref/goroutines v0.0.0\n"
         f'replace raftref/goroutines => "{KIT}"\n' + "".join(f"require {it}\n" for it in modules)
     )
     overlay = make_overlay(find_go(folder).root, folder / ".overlay", [KIT])

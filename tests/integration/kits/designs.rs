@@ -2,7 +2,7 @@
 
 use super::example::{Append, Body, Config, Entry, Message, Position, Raft, Role};
 use super::variants::has;
-use super::{kit, Features, Host, Id, Kind, Library, Settings, Timer};
+use super::{Features, Host, Id, Kind, Library, Settings, Timer, kit};
 use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};

@@ -1,10 +1,10 @@
 //! Variants of the template. The arguments name the calls of `flush`, in order, and other mistakes.
 
 use super::example::{Append, Body, Config, Message, Position, Ready};
-use super::{kit, Entry, Features, Library, Node, Role, Settings};
+use super::{Entry, Features, Library, Node, Role, Settings, kit};
 use std::mem::take;
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::OnceLock;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 /// The command that leaves only server 2.
 const REMOVAL: &[u8] = b"removal";

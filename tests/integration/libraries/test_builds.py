@@ -29,7 +29,7 @@ def test_the_linter_finds_nothing(name):
 
 @pytest.mark.parametrize(
     ("name", "pattern", "formatter"),
-    [("etcd-raft", "*.go", "gofmt"), ("raft-rs", "*.rs", "rustfmt --edition 2021")],
+    [("etcd-raft", "*.go", "gofmt"), ("raft-rs", "*.rs", "rustfmt --edition 2024")],
 )
 def test_the_sources_are_formatted(name, pattern, formatter):
     require_tools(name)

@@ -21,7 +21,7 @@ def write_skeleton(language, folder, edits=(), faults=None):
 
 def faulty_go(folder):
     write_skeleton("go", folder, [("adapter.go", "func main()", "func unusedMain()")], "faults.go")
-    succeed("go build -trimpath -gcflags=-lang=go1.19 -o adapter *.go", folder)
+    succeed("go build -trimpath -o adapter *.go", folder)
     return folder / "adapter"
 
 

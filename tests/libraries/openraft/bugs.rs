@@ -3,8 +3,8 @@
 mod cluster;
 mod store;
 
-use cluster::{pass, Cluster};
-use openraft::{error::Fatal, EmptyNode};
+use cluster::{Cluster, pass};
+use openraft::{EmptyNode, error::Fatal};
 
 #[tokio::test(start_paused = true)]
 async fn a_deposed_leader_sends_the_entries_of_its_successor() {

@@ -2,7 +2,7 @@
 
 use crate::store::Store;
 use openraft::error::{Infallible, InstallSnapshotError, RPCError, RaftError, Unreachable};
-use openraft::{network::RPCOption, raft::*, Config, EmptyNode, RaftNetwork, RaftNetworkFactory};
+use openraft::{Config, EmptyNode, RaftNetwork, RaftNetworkFactory, network::RPCOption, raft::*};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
 use std::{io::Cursor, time::Duration};

@@ -1,6 +1,6 @@
 //! A log store and state machine in memory. Everything in `Data` counts as durable.
 
-use crate::cluster::{pass, Types};
+use crate::cluster::{Types, pass};
 use openraft::storage::{LogFlushed, RaftLogStorage, RaftStateMachine};
 use openraft::*;
 use std::sync::{Arc, Mutex, MutexGuard};

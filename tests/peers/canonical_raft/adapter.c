@@ -34,7 +34,7 @@ static void create_servers(struct cluster *cluster, json_t *nodes, json_t *voter
     cluster->options.initial = no_members();
     for (size_t i = 0; i < n; i++) {
         raft_id id = (raft_id)json_integer_value(json_array_get(nodes, i));
-        bool votes = voters == NULL || i < json_array_size(voters); /* they are the first */
+        bool votes = voters == nullptr || i < json_array_size(voters); /* they are the first */
         set_role(&cluster->options.initial, id, votes ? RAFT_VOTER : RAFT_SPARE);
         cluster->servers[i].id = id;
         cluster->servers[i].options = &cluster->options;
@@ -52,7 +52,7 @@ static json_t *init(struct cluster *cluster, json_t *request, json_int_t msg_id)
         return error_reply(msg_id, NOT_SUPPORTED, "only version 1 of the protocol is known");
     }
     const char *complaint = read_options(&cluster->options, json_object_get(request, "options"));
-    if (complaint != NULL) {
+    if (complaint != nullptr) {
         return error_reply(msg_id, NOT_SUPPORTED, complaint);
     }
     if (json_array_size(nodes) == 0 || cluster->n_servers > 0) {
@@ -89,7 +89,7 @@ struct result {
     const char *text;
 };
 
-static const struct result done = {0, NULL};
+static const struct result done = {0, nullptr};
 
 static struct result crash_unless_zero(int error)
 {
@@ -236,7 +236,7 @@ static const struct event *find_event(const char *type)
             return &events[i];
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 static struct server *find_server(struct cluster *cluster, json_t *request)
@@ -247,7 +247,7 @@ static struct server *find_server(struct cluster *cluster, json_t *request)
             return &cluster->servers[i];
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 static json_t *event_reply(struct server *server, const char *type, json_int_t msg_id)
@@ -278,11 +278,11 @@ static json_t *answer_event(struct cluster *cluster, json_t *request, const char
                             json_int_t msg_id)
 {
     const struct event *event = find_event(type);
-    if (event == NULL) {
+    if (event == nullptr) {
         return error_reply(msg_id, NOT_SUPPORTED, "there is no such request");
     }
     struct server *server = find_server(cluster, request);
-    if (server == NULL) {
+    if (server == nullptr) {
         return error_reply(msg_id, MALFORMED_REQUEST, "there is no such server");
     }
     if (!(server->is_up ? event->while_up : event->while_down)) {
@@ -305,7 +305,7 @@ static json_t *answer(struct cluster *cluster, json_t *request)
 {
     json_int_t msg_id = json_integer_value(json_object_get(request, "msg_id"));
     const char *type = json_string_value(json_object_get(request, "type"));
-    if (type == NULL) {
+    if (type == nullptr) {
         return error_reply(msg_id, MALFORMED_REQUEST, "not a JSON object with a type");
     }
     if (strcmp(type, "init") == 0) {
@@ -314,14 +314,14 @@ static json_t *answer(struct cluster *cluster, json_t *request)
     return answer_event(cluster, request, type, msg_id);
 }
 
-int main(void)
+int main()
 {
     struct cluster cluster = {0};
-    char *line = NULL;
+    char *line = nullptr;
     size_t size = 0;
     ssize_t length;
     while ((length = getline(&line, &size, stdin)) > 0) {
-        json_t *request = json_loadb(line, (size_t)length, 0, NULL);
+        json_t *request = json_loadb(line, (size_t)length, 0, nullptr);
         json_t *reply = answer(&cluster, request);
         char *text = json_dumps(reply, JSON_COMPACT);
         puts(text);

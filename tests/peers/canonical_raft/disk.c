@@ -42,7 +42,7 @@ void disk_assign(struct disk *disk, const struct disk *source)
 {
     disk_clear(disk);
     *disk = *source;
-    disk->entries = NULL;
+    disk->entries = nullptr;
     disk->n_entries = 0;
     for (size_t i = 0; i < source->n_entries; i++) {
         disk_append(disk, &source->entries[i]);

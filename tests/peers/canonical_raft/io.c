@@ -11,7 +11,7 @@
 struct raft_entry *allocate_entries(size_t n, size_t size)
 {
     if (n == 0) {
-        return NULL;
+        return nullptr;
     }
     struct raft_entry *entries = checked(raft_calloc(n, sizeof *entries));
     void *batch = checked(raft_malloc(size));
@@ -28,7 +28,7 @@ static struct raft_entry *copy_entries(const struct raft_entry *entries, size_t 
         size += entries[i].buf.len;
     }
     struct raft_entry *copies = allocate_entries(n, size);
-    char *data = n == 0 ? NULL : copies[0].batch;
+    char *data = n == 0 ? nullptr : copies[0].batch;
     for (size_t i = 0; i < n; i++) {
         copies[i].term = entries[i].term;
         copies[i].type = entries[i].type;

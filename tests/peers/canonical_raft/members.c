@@ -9,7 +9,7 @@ static const char LETTERS[] = {[RAFT_STANDBY] = 'l', [RAFT_VOTER] = 'v', [RAFT_S
 
 bool members_change;
 
-struct members no_members(void)
+struct members no_members()
 {
     struct members members = {0};
     memset(members.roles, ' ', MAX_SERVERS + 1);
@@ -25,7 +25,7 @@ void set_role(struct members *members, raft_id id, int role)
 static int role_of(struct members members, raft_id id)
 {
     const char *letter = strchr(LETTERS, members.roles[id]);
-    return letter == NULL ? -1 : (int)(letter - LETTERS);
+    return letter == nullptr ? -1 : (int)(letter - LETTERS);
 }
 
 struct members members_of(const struct raft_configuration *configuration)
@@ -121,6 +121,6 @@ int request_change(struct raft *raft, struct raft_change *request, json_t *wante
     if (differences != 1 || json_array_size(json_object_get(wanted, "outgoing")) > 0) {
         return RAFT_INVALID;
     }
-    return new_role == RAFT_SPARE ? raft_remove(raft, request, changed, NULL)
-                                  : raft_assign(raft, request, changed, new_role, NULL);
+    return new_role == RAFT_SPARE ? raft_remove(raft, request, changed, nullptr)
+                                  : raft_assign(raft, request, changed, new_role, nullptr);
 }

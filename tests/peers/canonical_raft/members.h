@@ -15,7 +15,7 @@ struct members {
 /* Whether the adapter declares changes. Otherwise entries and states do not name members. */
 extern bool members_change;
 
-struct members no_members(void);
+struct members no_members();
 void set_role(struct members *members, raft_id id, int role);
 
 struct members members_of(const struct raft_configuration *configuration);

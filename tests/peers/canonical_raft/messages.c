@@ -86,7 +86,7 @@ static bool decode_entries(json_t *payload, struct raft_append_entries *args)
     }
     args->n_entries = (unsigned)json_array_size(payload);
     args->entries = allocate_entries(args->n_entries, size);
-    char *data = args->n_entries == 0 ? NULL : args->entries[0].batch;
+    char *data = args->n_entries == 0 ? nullptr : args->entries[0].batch;
     for (unsigned i = 0; i < args->n_entries; i++) {
         struct raft_entry *entry = &args->entries[i];
         if (!decode_entry(json_array_get(payload, i), entry, data)) {
@@ -320,7 +320,7 @@ static const struct {
 
 static bool is_known(unsigned type)
 {
-    return type < sizeof kinds / sizeof *kinds && kinds[type].encode != NULL;
+    return type < sizeof kinds / sizeof *kinds && kinds[type].encode != nullptr;
 }
 
 json_t *encode_message(raft_id from, const struct raft_message *message)
@@ -334,7 +334,7 @@ json_t *encode_message(raft_id from, const struct raft_message *message)
 
 bool decode_message(const char *payload, struct raft_message *message)
 {
-    json_t *decoded = json_loads(payload, 0, NULL);
+    json_t *decoded = json_loads(payload, 0, nullptr);
     int type = 0;
     bool good = json_unpack(decoded, "{s:i}", "type", &type) == 0 && is_known((unsigned)type);
     if (good) {

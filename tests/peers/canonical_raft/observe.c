@@ -169,8 +169,8 @@ json_t *fingerprint(const struct server *server)
     } else if (raft->state == RAFT_LEADER) {
         write_leader(out, server);
     }
-    if (raft->transfer != NULL) { /* it outlasts the leadership */
-        fprintf(out, "transfer=%llu,%d ", raft->transfer->id, raft->transfer->send.data != NULL);
+    if (raft->transfer != nullptr) { /* it outlasts the leadership */
+        fprintf(out, "transfer=%llu,%d ", raft->transfer->id, raft->transfer->send.data != nullptr);
     }
     fprintf(out, "stored=%llu,%llu ", server->term, server->voted_for);
     write_disk(out, &server->durable);

@@ -17,7 +17,7 @@ const char *read_options(struct cluster_options *chosen, json_t *options)
     json_object_foreach(options, name, value) {
         const char *text = json_string_value(value);
         if (strcmp(name, "snapshot_threshold") == 0) {
-            if (text == NULL || strspn(text, "0123456789") != strlen(text) ||
+            if (text == nullptr || strspn(text, "0123456789") != strlen(text) ||
                 sscanf(text, "%9u", &chosen->snapshot_threshold) != 1) {
                 return "snapshot_threshold is a number";
             }
@@ -29,17 +29,17 @@ const char *read_options(struct cluster_options *chosen, json_t *options)
                        : strcmp(name, "async_disk") == 0   ? &chosen->async_disk
                        : strcmp(name, "membership") == 0   ? &members_change
                        : strcmp(name, "basic") == 0        ? &basic
-                                                           : NULL;
-        if (option == NULL) {
+                                                           : nullptr;
+        if (option == nullptr) {
             return "no such option; there are basic, pre_vote, check_quorum, transfer, "
                    "snapshot_threshold, async_disk, membership";
         }
-        if (text == NULL || (strcmp(text, "true") != 0 && strcmp(text, "false") != 0)) {
+        if (text == nullptr || (strcmp(text, "true") != 0 && strcmp(text, "false") != 0)) {
             return "an option is true or false";
         }
         *option = strcmp(text, "true") == 0;
     }
-    return NULL;
+    return nullptr;
 }
 
 void declare(const struct cluster_options *options, json_t *reply)

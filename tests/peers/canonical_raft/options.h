@@ -4,7 +4,7 @@
 
 #include "server.h"
 
-/* Without options, all features are on. Returns NULL, or what is wrong with them. */
+/* Without options, all features are on. Returns nullptr, or what is wrong with them. */
 const char *read_options(struct cluster_options *chosen, json_t *options);
 
 /* Add the features and their events to init_ok. */

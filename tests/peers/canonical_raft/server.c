@@ -10,7 +10,7 @@
 
 void *checked(void *pointer)
 {
-    if (pointer == NULL) {
+    if (pointer == nullptr) {
         fprintf(stderr, "out of memory\n");
         abort();
     }
@@ -31,13 +31,13 @@ static void run_to_end(struct server *server)
 {
     for (size_t i = 0; i < server->n_requests; i++) {
         struct request done = server->requests[i];
-        if (done.append != NULL) {
+        if (done.append != nullptr) {
             done.append->cb(done.append, 0);
-        } else if (done.put != NULL) {
+        } else if (done.put != nullptr) {
             done.put->cb(done.put, 0);
-        } else if (done.get != NULL) {
+        } else if (done.get != nullptr) {
             done.get->cb(done.get, load_snapshot(server), 0);
-        } else if (done.send->cb != NULL) {
+        } else if (done.send->cb != nullptr) {
             done.send->cb(done.send, 0);
         }
     }
@@ -82,7 +82,7 @@ static int start(struct server *server)
 void server_crash(struct server *server)
 {
     if (server->is_up) {
-        raft_close(&server->raft, NULL);
+        raft_close(&server->raft, nullptr);
         server->is_up = false;
     }
 }
@@ -141,14 +141,14 @@ void server_quorum_check(struct server *server)
 /* An error only means that the request does not apply. */
 void server_transfer(struct server *server, raft_id target)
 {
-    if (raft_transfer(&server->raft, &server->transfer, target, NULL) == 0) {
+    if (raft_transfer(&server->raft, &server->transfer, target, nullptr) == 0) {
         run_to_end(server);
     }
 }
 
 void server_transfer_timeout(struct server *server)
 {
-    if (server->raft.transfer != NULL) {
+    if (server->raft.transfer != nullptr) {
         server->transfer.start = NOW - server->raft.election_timeout;
         server->tick(&server->io);
         run_to_end(server);

@@ -115,7 +115,7 @@ void wait_for(struct server *server, struct request request);
 void complete_write(struct server *server);
 
 /* Allocate `n` entries with `size` bytes of data in total, in the form that the library requires:
- * one array, and one batch of data. Returns NULL if `n` is 0. */
+ * one array, and one batch of data. Returns nullptr if `n` is 0. */
 struct raft_entry *allocate_entries(size_t n, size_t size);
 
 #endif

@@ -7,11 +7,11 @@
 static int fsm_apply(struct raft_fsm *fsm, const struct raft_buffer *data, void **result)
 {
     (void)fsm, (void)data;
-    *result = NULL;
+    *result = nullptr;
     return 0;
 }
 
-struct raft_buffer snapshot_data(void)
+struct raft_buffer snapshot_data()
 {
     return (struct raft_buffer){.base = checked(raft_calloc(1, 1)), .len = 1};
 }
@@ -32,7 +32,7 @@ static int fsm_restore(struct raft_fsm *fsm, struct raft_buffer *data)
     return 0;
 }
 
-struct raft_fsm empty_state_machine(void)
+struct raft_fsm empty_state_machine()
 {
     return (struct raft_fsm){
         .version = 1,
@@ -63,14 +63,14 @@ void report_applied(struct server *server)
 struct raft_snapshot *load_snapshot(const struct server *server)
 {
     if (server->disk.snapshot.index == 0) {
-        return NULL;
+        return nullptr;
     }
     struct raft_snapshot *snapshot = checked(raft_malloc(sizeof *snapshot));
     snapshot->index = server->disk.snapshot.index;
     snapshot->term = server->disk.snapshot.term;
     snapshot->configuration = configuration_of(server->disk.snapshot_members);
     snapshot->configuration_index = server->disk.snapshot_members_index;
-    fsm_snapshot(NULL, &snapshot->bufs, &snapshot->n_bufs);
+    fsm_snapshot(nullptr, &snapshot->bufs, &snapshot->n_bufs);
     return snapshot;
 }
 

@@ -4,15 +4,15 @@
 
 #include "server.h"
 
-struct raft_fsm empty_state_machine(void);
+struct raft_fsm empty_state_machine();
 
 /* The contents of a snapshot, which the library frees. */
-struct raft_buffer snapshot_data(void);
+struct raft_buffer snapshot_data();
 
 /* Add the entries that the library has applied since the last call to `server->applied`. */
 void report_applied(struct server *server);
 
-/* A copy of the snapshot on the disk, or NULL. */
+/* A copy of the snapshot on the disk, or nullptr. */
 struct raft_snapshot *load_snapshot(const struct server *server);
 
 int io_snapshot_put(struct raft_io *io,

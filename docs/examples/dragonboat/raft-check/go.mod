@@ -1,6 +1,6 @@
 module github.com/lni/dragonboat/v3/raft-check
 
-go 1.22
+go 1.27
 
 require (
 	github.com/lni/dragonboat/v3 v3.0.0

@@ -1,6 +1,6 @@
 module go.etcd.io/raft/v3/raft-check
 
-go 1.23
+go 1.27
 
 require (
 	go.etcd.io/raft/v3 v3.0.0

@@ -1,7 +1,7 @@
 //! Lets raft-ref drive a `RawNode` in each way that the documentation of raft-rs allows.
 
 use protobuf::Message as _;
-use raft::{prelude::*, GetEntriesContext, StateRole, StorageError, CAMPAIGN_TRANSFER, NO_LIMIT};
+use raft::{CAMPAIGN_TRANSFER, GetEntriesContext, NO_LIMIT, StateRole, StorageError, prelude::*};
 use raft_proto::ConfChangeI;
 use raft_ref_kit::{self as kit, Call, Change, Host, Id, Kind, Members, Proposal, Suffrage, Timer};
 

@@ -31,7 +31,6 @@ from model_check.building.projects.scaffold.gopath import GOPATH_VERSION, import
 from model_check.building.projects.scaffold.layout import Layout, relative
 from raft_ref.support.documents import read_text
 
-_SKELETON_VERSION = "1.19"
 _COMMENT = re.compile(r"(?s)/\*.*?\*/|//[^\n]*")
 
 
@@ -56,8 +55,8 @@ def on_kit(layout: Layout, kit: str = "go") -> Scaffold:
     texts = {file: read_text(file) for file in (*own, *used, *work) if file.is_file()} | added
     modules = {_module_path(*it): it[0].parent for it in texts.items() if it[0] not in work}
     kit_manifest = kit_files(kit)["go.mod"]
-    # The kit's version of Go comes first, and then that of the user's nearest module.
-    versions = [*map(go_version, [kit_manifest, *texts.values()])]
+    # Our version of Go comes first, and then that of the user's nearest module.
+    versions = [SUPPORTED, *map(go_version, texts.values())]
     version = max(versions, key=version_numbers)
     # The version of the main module decides how timers, HTTP routes and more behave.
     is_older = kit == GOROUTINES and modules and versions[1] != version
@@ -119,8 +118,8 @@ def _vendor_flags(layout: Layout, kit: str, has_vendor: bool) -> str:
 def complete_skeleton(scaffold: Scaffold, layout: Layout) -> None:
     """Add a test to the plain skeleton, and let it compile in a module for an older Go."""
     for manifest in layout.above("go.mod")[:1]:
-        if version_numbers(go_version(read_text(manifest))) < version_numbers(_SKELETON_VERSION):
-            constraint = f"//go:build go{_SKELETON_VERSION}\n\n"  # sets a file's language version
+        if version_numbers(go_version(read_text(manifest))) < version_numbers(SUPPORTED):
+            constraint = f"//go:build go{SUPPORTED}\n\n"  # sets a file's language version
             scaffold.files = {path: constraint + text for path, text in scaffold.files.items()}
     _add_test(scaffold, layout, layout.folder)
 

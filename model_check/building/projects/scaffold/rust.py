@@ -65,7 +65,7 @@ def on_kit(layout: Layout) -> Scaffold:
     home, manifest = _raft_crate(nearest, above.get(nearest, top)) or (folder, _Manifest())
     scaffold = Scaffold(
         files={folder / file: render(f"rust/{file}") for file in ("adapter.rs", "example.rs")},
-        needs="Cargo, which fetches serde and serde_json",
+        needs="Rust 1.100, whose Cargo fetches serde and serde_json",
         build=BUILD,
         run=RUN,
     )

@@ -16,7 +16,7 @@ from pathlib import Path
 from urllib.parse import urlsplit
 
 from model_check.building.git import GitFailed, git, repository_root
-from model_check.building.go_overlay import RELEASES
+from model_check.building.go_overlay import SUPPORTED
 from model_check.building.projects.scaffold.files import Scaffold, render
 from model_check.building.projects.scaffold.layout import relative
 
@@ -63,7 +63,7 @@ def add_workflow(
         language=language,
         commands=core and core_commands(core),
         proves=proves,
-        go_version=RELEASES[-1],
+        go_version=SUPPORTED,
         source=source,
         directory=relative(project, root),
         branches=_default_branches(root),

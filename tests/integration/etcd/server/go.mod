@@ -1,6 +1,6 @@
 module server
 
-go 1.26.0
+go 1.27
 
 require (
 	go.etcd.io/etcd/pkg/v3 v3.7.4

@@ -1,6 +1,6 @@
 module probe
 
-go 1.26
+go 1.27
 
 require raftref/goroutines v0.0.0
 

@@ -1,10 +1,10 @@
 //! The template's Raft as a library of another style: it owns its storage, transport and state
 //! machine, consumes itself in each step, has private random timers, and sends in a random order.
 
-use crate::example::{Config, Entry, Message, Raft, Role};
 use crate::Node as Template;
+use crate::example::{Config, Entry, Message, Raft, Role};
 use raft_ref_kit::{self as kit, Features, Host, Id, Library, Settings, Slot, Timer};
-use std::collections::{hash_map::RandomState, HashMap};
+use std::collections::{HashMap, hash_map::RandomState};
 use std::hash::BuildHasher;
 
 trait Io: Send + Sync {

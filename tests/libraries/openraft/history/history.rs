@@ -6,7 +6,7 @@ mod cluster;
 #[path = "../store.rs"]
 mod store;
 
-use cluster::{pass, Cluster};
+use cluster::{Cluster, pass};
 use openraft::raft::{AppendEntriesRequest, InstallSnapshotRequest};
 use openraft::{CommittedLeaderId, EmptyNode, Entry, EntryPayload, LogId, SnapshotMeta, Vote};
 

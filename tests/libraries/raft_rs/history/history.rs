@@ -2,8 +2,8 @@
 //! Each test passes on the release, and fails with its bug.
 
 use raft::eraftpb::MessageType::*;
-use raft::{prelude::*, storage::MemStorage};
 use raft::{GetEntriesContext, ProgressState, ReadOnlyOption, StateRole};
+use raft::{prelude::*, storage::MemStorage};
 
 type Node = RawNode<MemStorage>;
 const LEARNER: u64 = 9;

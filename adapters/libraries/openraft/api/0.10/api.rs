@@ -16,12 +16,12 @@ use crate::design::Design;
 use crate::events::{like, listed, with_server};
 use crate::promises::{INVALID_REQUEST, METRICS_OF_STORAGE};
 use crate::protocol::{CustomEvent, Event, Id};
-use crate::{clients::Ends, host::SharedHost, Node};
+use crate::{Node, clients::Ends, host::SharedHost};
 use futures::FutureExt;
 pub use network::respond;
 pub use openraft::errors;
-use openraft::{type_config::alias, EmptyNode, LogIdOptionExt, ReadPolicy};
 use openraft::{ChangeMembers, Precondition};
+use openraft::{EmptyNode, LogIdOptionExt, ReadPolicy, type_config::alias};
 pub use release::{change, fits_rules, is_by_transfer, start};
 
 openraft::declare_raft_types!(

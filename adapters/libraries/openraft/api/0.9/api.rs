@@ -13,7 +13,7 @@ pub use crate::clients::change_membership as change;
 use crate::design::Design;
 use crate::host::SharedHost;
 use crate::protocol::{CustomEvent, Event, Id, Members};
-use crate::{events::fault_of_leader, runtime::Instant, types::index, Node};
+use crate::{Node, events::fault_of_leader, runtime::Instant, types::index};
 pub use network::respond;
 pub use openraft::error as errors;
 use openraft::{Config, EmptyNode};

@@ -5,13 +5,13 @@
 //! with this file in place of its namesake there. `SharedHost` is a server's simulated storage and
 //! network, and `Appended` is the adapter's own form of that reply.
 
-use super::{runtime::CLOCK_STEP, AppendRequest, LogId, Raft, RaftState, Types, VoteRequest};
+use super::{AppendRequest, LogId, Raft, RaftState, Types, VoteRequest, runtime::CLOCK_STEP};
 pub use crate::clients::change_membership as change;
-use crate::messages::{last_of, Appended};
-use crate::runtime::{read_clock, Instant};
+use crate::messages::{Appended, last_of};
+use crate::runtime::{Instant, read_clock};
 use crate::{host::SharedHost, protocol::Id, protocol::Members};
-use openraft::raft::{AppendEntriesResponse, StreamAppendError, StreamAppendResult};
 use openraft::Config;
+use openraft::raft::{AppendEntriesResponse, StreamAppendError, StreamAppendResult};
 use std::sync::Arc;
 
 pub type Reply = AppendEntriesResponse<Types>;

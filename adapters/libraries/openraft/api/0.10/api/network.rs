@@ -5,16 +5,16 @@
 //! `Raft`. `Request` and `Response` are the adapter's own types, the same for all versions of
 //! openraft.
 
-use super::pipeline::{pipelined, Responses};
-use super::{release, AppendRequest, Raft, Snapshot, Types, Vote, VoteRequest, VoteResponse};
-use crate::messages::{last_of, Chunk, Request, Response};
+use super::pipeline::{Responses, pipelined};
+use super::{AppendRequest, Raft, Snapshot, Types, Vote, VoteRequest, VoteResponse, release};
+use crate::messages::{Chunk, Request, Response, last_of};
 use crate::network::{Client, Failure, Transport};
-use futures::future::{ok, select, Either, LocalBoxFuture};
-use futures::{stream, FutureExt, Stream, StreamExt};
-use openraft::errors::{NetworkError, RPCError, ReplicationClosed, StreamingError, Unreachable};
-use openraft::network::{stream_append_sequential, RPCOption};
-use openraft::raft::{SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse};
+use futures::future::{Either, LocalBoxFuture, ok, select};
+use futures::{FutureExt, Stream, StreamExt, stream};
 use openraft::RaftNetworkV2;
+use openraft::errors::{NetworkError, RPCError, ReplicationClosed, StreamingError, Unreachable};
+use openraft::network::{RPCOption, stream_append_sequential};
+use openraft::raft::{SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse};
 use std::{future::Future, io, pin::pin};
 
 pub type CallResult<T> = Result<T, RPCError<Types>>;

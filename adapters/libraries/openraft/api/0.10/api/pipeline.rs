@@ -4,11 +4,11 @@
 //! A stream is ordered, but this network is not. A request that overtakes its predecessor may be
 //! refused for that reason alone, so its refusal counts as a broken connection.
 
-use super::network::{failed, CallResult};
-use super::{release, AppendRequest};
-use crate::messages::{last_of, Appended};
+use super::network::{CallResult, failed};
+use super::{AppendRequest, release};
+use crate::messages::{Appended, last_of};
 use crate::network::{Client, Failure};
-use futures::stream::{unfold, LocalBoxStream, StreamExt};
+use futures::stream::{LocalBoxStream, StreamExt, unfold};
 use std::rc::Rc;
 
 /// The number of requests that may be in flight.

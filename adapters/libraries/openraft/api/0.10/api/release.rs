@@ -6,10 +6,10 @@
 //! is a server's simulated storage and network, and `Appended` is the adapter's own form of that
 //! reply.
 
-use super::{runtime::CLOCK_STEP, AppendRequest, LogId, Raft, RaftState, Types, VoteRequest};
+use super::{AppendRequest, LogId, Raft, RaftState, Types, VoteRequest, runtime::CLOCK_STEP};
 use crate::messages::Appended;
 use crate::protocol::{Id, Members};
-use crate::runtime::{read_clock, Instant};
+use crate::runtime::{Instant, read_clock};
 use crate::types::Membership;
 use crate::{clients::change_membership, host::SharedHost};
 use openraft::raft::{AppendError, AppendResult, ConflictHint};

@@ -5,12 +5,12 @@
 //! what only 0.10 demands of a runtime, which is mostly wrappers of channels and of a mutex.
 
 use crate::runtime::{self, Instant, Sleep, Timeout};
-use futures::channel::oneshot::{self, Canceled, Receiver};
 use futures::FutureExt;
+use futures::channel::oneshot::{self, Canceled, Receiver};
 use openraft::async_runtime::{self as rt, SendError, TryRecvError};
 use openraft::{AsyncRuntime, Instant as _};
 use std::{future::Future, time::Duration};
-use tokio::sync::{mpsc, Mutex, MutexGuard};
+use tokio::sync::{Mutex, MutexGuard, mpsc};
 
 /// The time that passes whenever openraft reads the clock. It orders reads and heartbeats by time.
 pub const CLOCK_STEP: Duration = Duration::from_nanos(1);

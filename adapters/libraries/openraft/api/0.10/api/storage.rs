@@ -6,7 +6,7 @@
 
 use super::{Entry, LogId, Snapshot, SnapshotMeta, StoredMembership, Types, Vote};
 use crate::host::SharedHost;
-use crate::machine::{data, SnapshotBuilder};
+use crate::machine::{SnapshotBuilder, data};
 use crate::storage_traits::shared_items;
 use futures::{Stream, StreamExt, TryStreamExt};
 use openraft::storage::{EntryResponder, IOFlushed, RaftLogStorage, RaftStateMachine};

@@ -6,13 +6,13 @@
 //! openraft.
 
 use super::{AppendRequest, Raft, Snapshot, Types, VoteRequest, VoteResponse};
-use crate::messages::{last_of, Appended, Chunk, Request, Response};
+use crate::messages::{Appended, Chunk, Request, Response, last_of};
 use crate::network::{Client, Failure, Transport};
 use crate::protocol::Id;
 use openraft::error::{Infallible, InstallSnapshotError, RPCError, RaftError, RemoteError};
 use openraft::error::{NetworkError, PayloadTooLarge, Unreachable};
 use openraft::raft::{AppendEntriesResponse, InstallSnapshotRequest, InstallSnapshotResponse};
-use openraft::{network::RPCOption, EmptyNode, RaftNetwork};
+use openraft::{EmptyNode, RaftNetwork, network::RPCOption};
 use std::{error::Error, io, mem};
 
 type CallError<E = Infallible> = RPCError<Id, EmptyNode, RaftError<Id, E>>;
