@@ -125,6 +125,8 @@ def _from_proxies(settings: Mapping[str, str]) -> bytes:
                 archive: bytes = answer.read()
             return archive
         except (OSError, HTTPException, ValueError) as error:
+            if isinstance(error, HTTPError):
+                error.close()  # it holds the open reply
             problem = f"{url}: {_reason(error)}"
             if separator != "|" and not _is_missing(error):
                 break
