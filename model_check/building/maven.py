@@ -27,6 +27,10 @@ from model_check.building.toolchain import CompileError, MissingSources, OutputP
 
 _PLUGIN = "org.apache.maven.plugins:maven-dependency-plugin:3.11.0"
 """The Maven plugin that downloads jars into a directory."""
+_ADAPTER_JAVA = "25"
+_LIBRARY_JAVA = "17"
+"""The release for which a library's sources are written. From Java 21 on, a stray semicolon among
+MicroRaft's imports is an error."""
 JACOCO_AGENT = "jacoco/org.jacoco.agent-runtime.jar"
 JACOCO_CLI = "jacoco/org.jacoco.cli-nodeps.jar"
 _JACOCO = "org.jacoco.agent:0.8.16:jar:runtime", "org.jacoco.cli:0.8.16:jar:nodeps"
@@ -126,7 +130,6 @@ class Maven(Toolchain):
             files = self._add_jacoco(files, output)
         for name in (_JVM_OPTIONS, _WARM_UP):
             (output / name).write_bytes(files.get(name, b""))
-        sources = [Path(name) for name in files if name.endswith(".java")]
         of_api = files.get(_RELEASE, b"").decode().strip() or library.versions[0]
         version = self.choice.version or of_api
         jars = output / "jars"
@@ -136,23 +139,16 @@ class Maven(Toolchain):
         released = jars / f"{library.package.partition(':')[2]}-{version}.jar"
         # The checkout's sources take the place of the released jar. Its dependencies stay.
         if self.checkout is not None:
-            sources += (
-                source
-                for source in (module / SOURCES).rglob("*.java")
-                if source.stem != "module-info"
-            )
             if (module / _RESOURCES).is_dir():
                 shutil.copytree(module / _RESOURCES, classes)
             if library.generated and not (module / SOURCES / library.generated).is_dir():
                 _copy_generated(released, library.generated, classes)
             released.unlink(missing_ok=True)
+            own = [it for it in (module / SOURCES).rglob("*.java") if it.stem != "module-info"]
+            self._javac(_LIBRARY_JAVA, own, output)
         elif self.instrumentation == "coverage":
             _unpack_for_coverage(released, classes).write(output)
-        options = ["--release", "25", "-nowarn"]
-        options.append("-J-XX:TieredStopAtLevel=1")  # javac ends before optimising it pays off
-        options.append("-XDstringConcat=inline")  # otherwise, each start generates code for it
-        paths = os.pathsep.join(str(output / jar) for jar in ("classes", "jars/*", JACOCO_AGENT))
-        self.run("javac", *options, "-cp", paths, "-d", classes, *sources)
+        self._javac(_ADAPTER_JAVA, [Path(it) for it in files if it.endswith(".java")], output)
         with ZipFile(output / self.program, "w") as jar:  # the JVM archives no loose classes
             for path in sorted(classes.rglob("*")):
                 jar.write(path, path.relative_to(classes))
@@ -189,6 +185,14 @@ class Maven(Toolchain):
         }
         mirror(files, self.work / "adapter")
         return files
+
+    def _javac(self, release: str, sources: Sequence[Path], output: Path) -> None:
+        """Compile ``sources`` for a release of Java, into the classes of the build ``output``."""
+        options = ["--release", release, "-nowarn"]
+        options.append("-J-XX:TieredStopAtLevel=1")  # javac ends before optimising it pays off
+        options.append("-XDstringConcat=inline")  # otherwise, each start generates code for it
+        paths = os.pathsep.join(str(output / jar) for jar in ("classes", "jars/*", JACOCO_AGENT))
+        self.run("javac", *options, "-cp", paths, "-d", output / "classes", *sources)
 
     def _fetch(self, goal: str, *settings: str) -> None:
         self.run("mvn", "--batch-mode", "--update-snapshots", f"{_PLUGIN}:{goal}", *settings)
