@@ -1,7 +1,5 @@
 """The configuration of Sphinx, for ``docs/build-site``."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 

@@ -67,8 +67,6 @@ function or an adapter.
 ``model_check/README.md`` lists the subpackages, and says where to change what.
 """
 
-from __future__ import annotations
-
 from importlib import import_module
 from typing import TYPE_CHECKING
 

@@ -9,11 +9,8 @@ Milestones say that the right situations occurred. Whether a check would have no
 them is the question of `model_check.findings.controls`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import TypeAlias
 
 from model_check.support.caller import for_caller
 
@@ -24,7 +21,7 @@ LOST_WRITE = "lost-write"
 STALE_READ = "stale-read"
 OPTION = "--allow-untested"
 
-Needs: TypeAlias = Mapping[str, Sequence[str]]
+type Needs = Mapping[str, Sequence[str]]
 """For each main property, the milestones without which it cannot fail, in their usual order."""
 
 OF_SEARCH: Needs = {

@@ -1,24 +1,22 @@
 """The names and numbers of Figure 2, from which `raft_ref.types` builds a server's state."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from itertools import pairwise
-from typing import Annotated, TypeAlias
+from typing import Annotated
 
 from raft_ref.schema import Kind
 
-NodeId: TypeAlias = Annotated[int, Kind.SERVER]
+NodeId = Annotated[int, Kind.SERVER]
 """Identifies one server of the cluster."""
 
-Term: TypeAlias = Annotated[int, Kind.TERM]
+Term = Annotated[int, Kind.TERM]
 """A logical clock (§5.1). 0 before the first election."""
 
-Index: TypeAlias = Annotated[int, Kind.INDEX]
+Index = Annotated[int, Kind.INDEX]
 """A position in the log. The first entry has index 1, as in the paper; 0 means "before the log"."""
 
-Command: TypeAlias = Annotated[str, Kind.COMMAND]
+Command = Annotated[str, Kind.COMMAND]
 """A command that a client wants applied to the state machine. Raft never interprets it."""
 
 

@@ -16,14 +16,12 @@ its default value:
   "term": 1, "vote_granted": true}}'
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections import Counter
 from collections.abc import Callable, Mapping
 from dataclasses import fields
-from typing import Any, NoReturn, TypeAlias, TypeVar, assert_never, cast, get_args
+from typing import Any, NoReturn, assert_never, cast, get_args
 
 from raft_ref.config import Config, Window
 from raft_ref.events import Event, Output, Transition
@@ -57,9 +55,9 @@ from raft_ref.types import (
     WaitingRead,
 )
 
-JSON: TypeAlias = "bool | int | str | list[JSON] | dict[str, JSON] | None"
+type JSON = bool | int | str | list[JSON] | dict[str, JSON] | None
 
-Encodable: TypeAlias = (
+Encodable = (
     Config
     | Entry
     | Log
@@ -82,7 +80,6 @@ Encodable: TypeAlias = (
     | ForwardedRead
 )
 
-_T = TypeVar("_T")
 
 _TAGGED: Mapping[str, type] = {
     member.__name__: member
@@ -278,7 +275,7 @@ def _decode_fields(value_type: type, data: dict[str, object], path: str) -> obje
         _fail(path, str(error))
 
 
-def _expect(expected: type[_T], name: str, data: object, path: str) -> _T:
+def _expect[T](expected: type[T], name: str, data: object, path: str) -> T:
     if not isinstance(data, expected):
         _fail(path, f"expected {name}, found {_shown(data)}")
     return data
@@ -287,7 +284,7 @@ def _expect(expected: type[_T], name: str, data: object, path: str) -> _T:
 def _shown(data: object) -> str:
     try:
         text = json.dumps(data)
-    except (RecursionError, ValueError):  # nested too deeply, or a number too long
+    except RecursionError, ValueError:  # nested too deeply, or a number too long
         return "something too large to show"
     return text if len(text) <= 40 else text[:37] + "..."
 

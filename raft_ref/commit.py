@@ -5,8 +5,6 @@ all entries before it are committed with it. A leader learns this by counting ac
 follower from the leader's ``leaderCommit``. Both apply committed entries in log order.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from dataclasses import replace
 

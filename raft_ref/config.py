@@ -1,7 +1,5 @@
 """The settings of a server: its name, the other servers, and the extensions that are on."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import Annotated
 

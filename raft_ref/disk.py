@@ -16,10 +16,7 @@ No output of an undone step has then left the server. So a run without these ste
 synchronous disk, which is how ``raft-ref prove`` covers this module.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field, replace
-from typing import TypeAlias
 
 from raft_ref.events import Event
 from raft_ref.messages import Message
@@ -31,7 +28,7 @@ class WriteCompleted:
     """The disk has completed the oldest outstanding write."""
 
 
-ServerEvent: TypeAlias = Event | WriteCompleted
+ServerEvent = Event | WriteCompleted
 """An event at a server with an asynchronous disk. The core never sees a `WriteCompleted`."""
 
 

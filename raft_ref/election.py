@@ -1,7 +1,5 @@
 """Leader election (§5.2), restricted to candidates whose log is up-to-date (§5.4.1)."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from raft_ref import commit, replication

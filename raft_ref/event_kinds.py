@@ -24,12 +24,10 @@ To add an event:
    so it cannot derive the method.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from functools import cached_property
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 from raft_ref.disk import WriteCompleted
 from raft_ref.events import (
@@ -52,7 +50,7 @@ from raft_ref.events import (
 )
 from raft_ref.schema import Field, Kind, Scalar, fields_of
 
-EnvironmentEvent: TypeAlias = (
+EnvironmentEvent = (
     ElectionTimeout | HeartbeatTimeout | ClientRequest | Restart | WriteCompleted | ExtensionEvent
 )
 """Every event at a server but the arrival of a message."""

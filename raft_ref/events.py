@@ -5,10 +5,7 @@ send, entries to apply and answers to clients leave it as *outputs*; a driver ca
 the order given.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
-from typing import TypeAlias
 
 from raft_ref.messages import Message
 from raft_ref.types import Command, Entry, Index, Members, NodeId, NodeState, ReadId, Round, Term
@@ -115,10 +112,10 @@ class RequestTimeout:
     core has no such timer, and ignores this event."""
 
 
-BasicEvent: TypeAlias = ElectionTimeout | HeartbeatTimeout | ClientRequest | Receive | Restart
+BasicEvent = ElectionTimeout | HeartbeatTimeout | ClientRequest | Receive | Restart
 """The events of Figure 2."""
 
-ExtensionEvent: TypeAlias = (
+ExtensionEvent = (
     ContactLost
     | QuorumCheck
     | TransferRequest
@@ -132,7 +129,7 @@ ExtensionEvent: TypeAlias = (
 )
 """The events of extensions. They do not change a server without the extension."""
 
-Event: TypeAlias = BasicEvent | ExtensionEvent
+Event = BasicEvent | ExtensionEvent
 
 
 @dataclass(frozen=True, slots=True)
@@ -216,7 +213,7 @@ class ChangeRefused:
     """``unsupported``, or one of the words of `extensions.membership.refusal`."""
 
 
-Output: TypeAlias = (
+Output = (
     Send
     | Apply
     | Appended

@@ -1,20 +1,17 @@
 """The parts of a server's state that only extensions have. `raft_ref.types` exports them."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
-from typing import TypeAlias
 
 from raft_ref.basic_types import Index, IndexMap, NodeId
 from raft_ref.schema import EXTENSION
 
-ReadId: TypeAlias = int
+ReadId = int
 """Identifies a read among those that are pending at one server."""
 
-Round: TypeAlias = int
+Round = int
 """Numbers the rounds of heartbeats of one term, from 1; 0 means none (dissertation §6.4)."""
 
-ReadRequestId: TypeAlias = int
+ReadRequestId = int
 """Numbers the requests of one server for a read index, from 1. They rise, even across restarts."""
 
 

@@ -87,8 +87,6 @@ such calls. On a first reading, take each for what it gives in Figure 2:
 Likewise, `members.members` gives all servers of the `Config`, and a log's ``snapshot_index`` is 0.
 """
 
-from __future__ import annotations
-
 from typing import assert_never
 
 from raft_ref import election, replication

@@ -5,8 +5,6 @@ a truncation, a restart or a snapshot. Without `extensions.membership`, they are
 `Config`.
 """
 
-from __future__ import annotations
-
 from raft_ref.config import Config
 from raft_ref.types import Index, Log, Members, NodeState
 

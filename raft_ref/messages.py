@@ -5,10 +5,8 @@ Every message carries its ``source`` and ``destination``; the paper's ``candidat
 ``leaderId`` are the ``source``.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
-from typing import Annotated, TypeAlias
+from typing import Annotated
 
 from raft_ref.schema import EXTENSION, AtLeast
 from raft_ref.types import Entry, Index, Members, NodeId, ReadRequestId, Round, Term
@@ -177,18 +175,16 @@ class ReadIndexReply:
     """No later entry was committed when the request was first sent."""
 
 
-ReadMessage: TypeAlias = ReadIndex | ReadIndexReply
+ReadMessage = ReadIndex | ReadIndexReply
 """The messages of `extensions.follower_reads`."""
 
-LeaderRequest: TypeAlias = AppendEntries | InstallSnapshot
+LeaderRequest = AppendEntries | InstallSnapshot
 """The requests by which a leader replicates its log."""
 
-BasicMessage: TypeAlias = RequestVote | RequestVoteReply | AppendEntries | AppendEntriesReply
+BasicMessage = RequestVote | RequestVoteReply | AppendEntries | AppendEntriesReply
 """The messages of Figure 2."""
 
-Message: TypeAlias = (
-    BasicMessage | PreVote | PreVoteReply | TimeoutNow | InstallSnapshot | ReadMessage
-)
+Message = BasicMessage | PreVote | PreVoteReply | TimeoutNow | InstallSnapshot | ReadMessage
 
 
 def proposes_term(message: Message) -> bool:

@@ -13,8 +13,6 @@ One call comes before Figure 2: a leader notes the round of a reply (see `receiv
 The modules of `raft_ref.extensions` each describe what they add. All are off by default.
 """
 
-from __future__ import annotations
-
 from typing import assert_never
 
 from raft_ref import election, figure_2, reconfiguration, replication

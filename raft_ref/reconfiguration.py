@@ -1,7 +1,5 @@
 """The steps of a leader whose members change; `extensions.membership` has their conditions (§6)."""
 
-from __future__ import annotations
-
 from raft_ref import commit, replication
 from raft_ref.config import Config
 from raft_ref.events import Appended, ChangeRefused, ChangeRequest, NotLeader, Transition

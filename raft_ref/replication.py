@@ -1,7 +1,5 @@
 """Log replication (§5.3): client requests, AppendEntries, and the replies to AppendEntries."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

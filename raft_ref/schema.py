@@ -10,14 +10,12 @@ Such code is a ``match`` over the seven shapes, so a new field or a new member o
 no change there.
 """
 
-from __future__ import annotations
-
 import types
 from collections.abc import Mapping
 from dataclasses import dataclass, fields
 from enum import Enum
 from functools import cache
-from typing import Annotated, Final, TypeAlias, Union, get_args, get_origin, get_type_hints
+from typing import Annotated, Final, Union, get_args, get_origin, get_type_hints
 
 EXTENSION: Final = {"extension": True}
 """Metadata of a field that belongs to an extension. If such a field has its default, the value is
@@ -101,7 +99,7 @@ class Sum:
     members: tuple[type, ...]
 
 
-Shape: TypeAlias = Scalar | Nullable | Array | SetOf | MapOf | Record | Sum
+Shape = Scalar | Nullable | Array | SetOf | MapOf | Record | Sum
 
 
 @dataclass(frozen=True, slots=True)

@@ -4,10 +4,8 @@ Each step is a line with the state after it. Then follows a line for each messag
 entry that is applied, each leader that is named to a client, and each read that ends.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
-from typing import TypeAlias, assert_never
+from typing import assert_never
 
 from raft_ref.codec import encode
 from raft_ref.event_kinds import kind_of
@@ -29,7 +27,7 @@ from raft_ref.events import (
 from raft_ref.messages import BasicMessage, Message
 from raft_ref.types import Index, NodeId, NodeState, role_name
 
-TracePart: TypeAlias = Mapping[str, object]
+TracePart = Mapping[str, object]
 """A line of a trace, or a part of one, as JSON data."""
 
 _ENVELOPE = ("type", "source", "destination")

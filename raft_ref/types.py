@@ -10,13 +10,11 @@ The invariants that types cannot express stand at their fields. They hold betwee
 server whose cluster obeys Raft. A field marked `EXTENSION` keeps its default in Figure 2.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from functools import total_ordering
-from typing import Annotated, Final, Literal, Self, TypeAlias, assert_never
+from typing import Annotated, Final, Literal, Self, assert_never
 
 from raft_ref.basic_types import Command, Index, IndexMap, NodeId, Term
 from raft_ref.extension_types import (
@@ -64,7 +62,7 @@ __all__ = [
 
 # --- the log -----------------------------------------------------------------------------------
 
-Payload: TypeAlias = Command | None
+Payload = Command | None
 """The content of an entry: a command, or `NOOP`."""
 
 NOOP: Final = None
@@ -264,9 +262,9 @@ class Leader:
     """Its waiting reads, and its rounds of heartbeats; see `extensions.reads`."""
 
 
-Role: TypeAlias = Follower | Candidate | Leader | PreCandidate
+Role = Follower | Candidate | Leader | PreCandidate
 
-RoleName: TypeAlias = Literal["follower", "candidate", "leader", "pre_candidate"]
+RoleName = Literal["follower", "candidate", "leader", "pre_candidate"]
 
 
 def role_name(role: Role) -> RoleName:

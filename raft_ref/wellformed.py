@@ -11,8 +11,6 @@ A server may accept messages from servers that have no vote, and answer them (§
 sender has a vote is not checked here.
 """
 
-from __future__ import annotations
-
 from collections.abc import Set as AbstractSet
 from itertools import pairwise
 from typing import assert_never

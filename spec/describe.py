@@ -4,8 +4,6 @@ For example, an entry becomes "'v1' of term 2", and server 1 becomes "S1". A mes
 expected value beside an observed one, so different values must have different texts.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 
 from raft_ref.types import NOOP, Entry, Index, Log, Members, NodeId, Term

@@ -5,12 +5,9 @@ which milestones it reached. Each rule and each property names the milestones wi
 can violate it. Those of an extension are in its folder of `spec.extensions`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Container
 from itertools import chain
 from operator import attrgetter
-from typing import TypeAlias
 
 from raft_ref.events import (
     Apply,
@@ -40,7 +37,7 @@ from spec.observation.shared_log import differences
 from spec.properties import RaftStep
 from spec.property_forms import Milestone
 
-RaftMilestone: TypeAlias = Milestone[NodeState, Event, Output]
+type RaftMilestone = Milestone[NodeState, Event, Output]
 
 
 def _election(step: RaftStep) -> bool:

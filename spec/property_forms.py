@@ -10,6 +10,9 @@ depending on how much of the system it needs to see:
 - `GlobalProperty`: the states of all nodes at the same time. It is the slowest form, and Raft does
   not need it.
 
+The type parameters are ``S`` for the local state of a node, ``E`` for an event at a node, ``O`` for
+an output, ``V`` for a view, ``F`` for a fact and ``H`` for a memory.
+
 The less a property sees, the less often an engine has to evaluate it: a step property once for
 each distinct step, a pair property once for each distinct pair of views.
 
@@ -22,34 +25,19 @@ A history property whose memory contains such names defines how to rename it.
 run, and what a run should reach before its verdict means much.
 """
 
-from __future__ import annotations
-
 import inspect
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Collection, Hashable, Iterator
 from dataclasses import dataclass
 from itertools import permutations, product
-from typing import ClassVar, Generic, TypeAlias, TypeVar, cast
+from typing import ClassVar, cast
 
-NodeNumber: TypeAlias = int
+NodeNumber = int
 """Nodes are numbered from 1."""
-
-S = TypeVar("S", bound=Hashable)
-"""The local state of a node."""
-E = TypeVar("E", bound=Hashable)
-"""An event at a node."""
-O = TypeVar("O", bound=Hashable)  # noqa: E741 - S, E, O: state, event, output
-"""An output of a node."""
-F = TypeVar("F", bound=Hashable)
-"""A fact: what a history property extracts from a step."""
-H = TypeVar("H", bound=Hashable)
-"""The memory of a history property."""
-V = TypeVar("V", bound=Hashable)
-"""The view of a pair property; also a value that a `Renaming` renames."""
 
 
 @dataclass(frozen=True)
-class Step(Generic[S, E, O]):
+class Step[S: Hashable, E: Hashable, O: Hashable]:
     """One step of one node: its state before, the event, its state after, and its outputs."""
 
     node: NodeNumber
@@ -99,7 +87,7 @@ class Property:
         return inspect.getdoc(type(self)) or ""
 
 
-class StepProperty(Property, ABC, Generic[S, E, O]):
+class StepProperty[S: Hashable, E: Hashable, O: Hashable](Property, ABC):
     """A property of every single step of every node."""
 
     @abstractmethod
@@ -107,7 +95,7 @@ class StepProperty(Property, ABC, Generic[S, E, O]):
         """How ``step`` violates the property, or None."""
 
 
-class PairProperty(Property, ABC, Generic[S, V]):
+class PairProperty[S: Hashable, V: Hashable](Property, ABC):
     """A property of the states of any two nodes at the same time, given in either order."""
 
     @abstractmethod
@@ -119,7 +107,9 @@ class PairProperty(Property, ABC, Generic[S, V]):
         """How the two nodes violate the property, or None."""
 
 
-class HistoryProperty(Property, ABC, Generic[S, E, O, F, H]):
+class HistoryProperty[S: Hashable, E: Hashable, O: Hashable, F: Hashable, H: Hashable](
+    Property, ABC
+):
     """A property of all steps so far, including those of nodes that have crashed since."""
 
     @abstractmethod
@@ -147,11 +137,13 @@ class HistoryProperty(Property, ABC, Generic[S, E, O, F, H]):
         return memory
 
 
-class Assumption(HistoryProperty[S, E, O, F, H], ABC):
+class Assumption[S: Hashable, E: Hashable, O: Hashable, F: Hashable, H: Hashable](
+    HistoryProperty[S, E, O, F, H], ABC
+):
     """A history property that is assumed, not checked: a step that violates it is not enabled."""
 
 
-class GlobalProperty(Property, ABC, Generic[S]):
+class GlobalProperty[S: Hashable](Property, ABC):
     """A property of the states of all nodes at the same time."""
 
     @abstractmethod
@@ -175,7 +167,7 @@ class Renaming:
         """The new name of ``node``."""
         return self.nodes[node - 1]
 
-    def value(self, value: V) -> V:
+    def value[V: Hashable](self, value: V) -> V:
         """The new name of ``value``."""
         return next((cast(V, new) for old, new in self.values if old == value), value)
 
@@ -190,11 +182,7 @@ class Renaming:
             yield cls(numbers, tuple(zip(values, renamed, strict=True)))
 
 
-Observable = TypeVar("Observable", bound=Hashable, contravariant=True)
-"""An event that a limit reads."""
-
-
-class Limit(ABC, Generic[Observable]):
+class Limit[Observable: Hashable](ABC):
     """A limit on events in a run: how often some may happen, or in which order.
 
     Its state is a number: how many of these events have happened so far.
@@ -210,7 +198,7 @@ class Limit(ABC, Generic[Observable]):
 
 
 @dataclass(frozen=True)
-class AtMost(Limit[Observable]):
+class AtMost[Observable: Hashable](Limit[Observable]):
     """Some events happen at most ``most`` times in a run."""
 
     name: str
@@ -228,7 +216,7 @@ class AtMost(Limit[Observable]):
 
 
 @dataclass(frozen=True)
-class InOrder(Limit[Observable]):
+class InOrder[Observable: Hashable](Limit[Observable]):
     """Events that have a label happen only in the order of ``labels``. A run may stop early."""
 
     labels: tuple[Hashable, ...]
@@ -244,7 +232,7 @@ class InOrder(Limit[Observable]):
 
 
 @dataclass(frozen=True)
-class Milestone(Generic[S, E, O]):
+class Milestone[S: Hashable, E: Hashable, O: Hashable]:
     """An event that a run should include: without it, the verdict on the run may mean little."""
 
     name: str

@@ -7,12 +7,10 @@ swapping S1 and S2 behave alike, and the model checker stores only one of them (
 says where it holds servers or commands (`raft_ref.schema`). This also covers subclasses.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from functools import cache
-from typing import Any, TypeAlias, TypeVar, assert_never, cast
+from typing import Any, assert_never, cast
 
 from raft_ref.schema import (
     Array,
@@ -28,12 +26,10 @@ from raft_ref.schema import (
 )
 from spec.property_forms import Renaming
 
-V = TypeVar("V")
-
-_Renamer: TypeAlias = Callable[[Any, Renaming], Any]
+type _Renamer = Callable[[Any, Renaming], Any]
 
 
-def rename(value: V, renaming: Renaming) -> V:
+def rename[V](value: V, renaming: Renaming) -> V:
     """``value``, a dataclass, with all servers and commands in it renamed.
 
     Raises:

@@ -7,19 +7,17 @@ can, so it applies to any implementation. If that hides a field which the rule n
 says "not decidable", and never "obeyed".
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 from inspect import getdoc
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from spec.observation.aspects import ASPECTS
 from spec.observation.events import UnknownMessage, may_bring_evidence, term_received
 from spec.observation.evidence import MESSAGE_EVIDENCE
 from spec.observation.observed_step import ObservedStep
 
-RuleGroup: TypeAlias = Literal[
+type RuleGroup = Literal[
     "term",
     "vote",
     "election",
@@ -40,7 +38,7 @@ RuleGroup: TypeAlias = Literal[
     "transfer",
     "timer",
 ]
-CoreFunction: TypeAlias = Callable[..., object]
+type CoreFunction = Callable[..., object]
 
 
 @dataclass(frozen=True, slots=True)

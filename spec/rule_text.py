@@ -4,8 +4,6 @@ The predicates in `spec.rules` build their `Mismatch` from these, so that users 
 for the same thing.
 """
 
-from __future__ import annotations
-
 from raft_ref.types import Index, Leader, Log, Members, NodeId, NodeState
 from spec.describe import base_text, entry_at, servers_text
 from spec.observation.monitor_state import MonitorState

@@ -2,8 +2,6 @@
 pytest-xdist, and those of the tests, are started.
 """
 
-from __future__ import annotations
-
 import gc
 import os
 import signal

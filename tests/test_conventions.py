@@ -1,7 +1,5 @@
 """Python calls no inlined function, and the core and the specification need no package."""
 
-from __future__ import annotations
-
 import ast
 import re
 import sys

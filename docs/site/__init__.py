@@ -10,8 +10,6 @@
 `links`         finds every link of the built site that leads nowhere
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from pygments.lexers.special import TextLexer

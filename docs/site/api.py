@@ -1,7 +1,5 @@
 """Completes the page of the Python API with the docstring of each name that its tables list."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from importlib import import_module

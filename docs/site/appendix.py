@@ -3,8 +3,6 @@
 The tables of contents are added here, because a repository view would show them as code.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from sphinx.application import Sphinx

@@ -1,7 +1,5 @@
 """The explorer on the site: its page, Pyodide, and the same Python as in ``raft-ref explore``."""
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Iterator
 from importlib.resources import files

@@ -3,8 +3,6 @@
 It replays the *kept* run, a stored counterexample, of each mutant and each rule that safety needs.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from model_check.pages.environment import rule_page, write_page

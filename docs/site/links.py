@@ -1,7 +1,5 @@
 """The links within a built site. Sphinx checks only those between its own pages."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from functools import cache

@@ -1,7 +1,5 @@
 """Runs the checks of liveness for the site, and links their lassos to the explorer."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path

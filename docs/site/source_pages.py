@@ -4,8 +4,6 @@ In the repository, pages link to source files by relative paths. The site has a 
 and directory that is linked to, so that these links work there, too.
 """
 
-from __future__ import annotations
-
 import ast
 from pathlib import Path
 

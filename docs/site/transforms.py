@@ -1,7 +1,5 @@
 """The changes that the site makes to pages which are written to be read in the repository."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from functools import cache

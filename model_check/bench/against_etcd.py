@@ -7,8 +7,6 @@ each has a key of its own with a value of 100 bytes.
 In the same way, etcd's writes through ``raft-ref record etcd`` are measured beside those without.
 """
 
-from __future__ import annotations
-
 import tempfile
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
@@ -16,7 +14,7 @@ from math import ceil
 from pathlib import Path
 from statistics import quantiles
 from time import perf_counter
-from typing import Literal, TypeAlias, get_args
+from typing import Literal, get_args
 
 from model_check.bench.cluster import SERVERS, BenchError
 from model_check.bench.etcd import EtcdLoadClient, etcd_cluster, etcd_leader, etcd_version
@@ -27,7 +25,7 @@ from raft_ref.cluster.server.timers import Seconds
 
 TURN: Seconds = 1.0
 
-LoadKind: TypeAlias = Literal["writes", "reads"]
+LoadKind = Literal["writes", "reads"]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -8,8 +8,6 @@ The entries are written directly to the servers' databases. Everything after tha
 servers themselves.
 """
 
-from __future__ import annotations
-
 import time
 from dataclasses import dataclass
 from pathlib import Path

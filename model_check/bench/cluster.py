@@ -5,8 +5,6 @@ It starts three servers, lets clients write for some seconds, and asks the leade
 went. `measure_catch_up` times a server that returns after it was down.
 """
 
-from __future__ import annotations
-
 import tempfile
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence

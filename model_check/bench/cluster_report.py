@@ -1,7 +1,5 @@
 """The report of ``raft-ref bench cluster``."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Annotated, Literal
 

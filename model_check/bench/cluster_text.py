@@ -1,7 +1,5 @@
 """The measurements of a live cluster as text: ``raft-ref bench cluster``."""
 
-from __future__ import annotations
-
 import textwrap
 from collections.abc import Sequence
 

@@ -5,11 +5,9 @@ are meaningful, such as `Measurement.speedup`: transitions per second, relative 
 engine on the same configuration.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
-from typing import Literal, TypeAlias, get_args
+from typing import Literal, get_args
 
 from model_check.bench.tlc import run_tlc
 from model_check.kernel.explore import UNLIMITED, Budget, Figures, ignore
@@ -19,7 +17,7 @@ from model_check.raft.check import Setup, check
 from model_check.raft.setup import NetworkName
 from model_check.support.deadline import INTERRUPT
 
-Size: TypeAlias = Literal["small", "medium", "large"]
+Size = Literal["small", "medium", "large"]
 SIZES: tuple[Size, ...] = get_args(Size)
 
 REFERENCE_STATES = 200_000

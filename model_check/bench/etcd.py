@@ -5,8 +5,6 @@ and a read is linearizable, by index. A gRPC library would take more time for a 
 itself. So `EtcdLoadClient` speaks just enough HTTP/2 (RFC 9113) to repeat one call.
 """
 
-from __future__ import annotations
-
 import json
 import shutil
 import struct
@@ -135,7 +133,7 @@ def etcd_cluster(
     clients, peers, proxies = ([f"http://{HOST}:{port}" for port in ports[n::3]] for n in range(3))
     names = [f"s{n}" for n in range(servers)]
     advertised = proxies if is_recorded else peers
-    members = ",".join(map("{}={}".format, names, advertised))
+    members = ",".join(map("{}={}".format, names, advertised, strict=True))
     with ExitStack() as stack:
         if is_recorded:
             stack.enter_context(_recorder(directory, zip(names, proxies, peers, strict=True)))
@@ -184,6 +182,6 @@ def _leads(address: Address) -> bool:
         # An empty request, with a timeout of 2 seconds.
         with opener.open(f"http://{address}/v3/maintenance/status", b"{}", 2) as answer:
             status = json.load(answer)
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return False
     return bool(status.get("leader") == status["header"]["member_id"])

@@ -4,8 +4,6 @@ The histories are made from seeds, in the format that every release reads. Each 
 as its user runs it, so its start and the reading of the file count.
 """
 
-from __future__ import annotations
-
 import heapq
 import random
 from collections.abc import Callable, Iterator, Sequence

@@ -5,8 +5,6 @@ another, such as an earlier release, on the same input, since only times on the 
 compared.
 """
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,8 +1,6 @@
 """Times a whole ``conform --depth quick``: of a library, beside another installation, or of a
 project around a Linux program, beside the example of that kind."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor, wait
@@ -94,7 +92,7 @@ def _cost(command: Sequence[str], seed: int, *naming: str) -> _Cost:
         report = json.loads(done.output)
         # Only this kind of report counts runs in virtual time; others may have other "runs".
         runs = report["runs"] if report["command"] == "conform threads" else 0
-    except (ValueError, LookupError, TypeError):
+    except ValueError, LookupError, TypeError:
         raise BenchFailed(f"{' '.join(words)} gave no report; run it alone to see why") from None
     return _Cost(round(done.processor_seconds, 1), peak, runs)
 

@@ -5,8 +5,6 @@ machine. A superstep is one round in which all workers expand states and then ex
 successors.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterator
 from contextlib import nullcontext

@@ -4,8 +4,6 @@ The system adds a process's time to its parent's only if the parent waits for it
 workers without letting them wait for the adapters that they keep for reuse.
 """
 
-from __future__ import annotations
-
 import ctypes
 import sys
 from collections.abc import Iterator

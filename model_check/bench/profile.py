@@ -3,8 +3,6 @@
 Everything is measured in processor time and with one worker, so that other load matters little.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace

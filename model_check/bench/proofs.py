@@ -4,8 +4,6 @@ The Rafts are those of ``adapters/benchmarks``: the tutorial's, which is mutable
 which is pure. Each size of cluster is timed as a whole command, with its start.
 """
 
-from __future__ import annotations
-
 import json
 import shutil
 import sys

@@ -4,8 +4,6 @@ The servers have no-ops, pre-votes, pipelining and snapshots. Messages arrive in
 lost. The same workload and length always give the same lines.
 """
 
-from __future__ import annotations
-
 import random
 from collections import deque
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """The report of ``raft-ref bench``."""
 
-from __future__ import annotations
-
 import platform
 from collections.abc import Sequence
 from typing import Annotated, Any, Literal

@@ -1,7 +1,5 @@
 """Measurements as text: ``raft-ref bench``."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from model_check.bench.engines import Comparison, Measurement

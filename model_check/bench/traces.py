@@ -4,8 +4,6 @@
 on a tenth of the lines, which shows whether the time grows linearly.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path

@@ -5,8 +5,6 @@ messages between Raft servers.
 shows how both costs grow.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass

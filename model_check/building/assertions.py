@@ -5,8 +5,6 @@ bug. A helper that only fails for its caller would be the wrong answer, so `prob
 function counts as one by its name, or if its body does nothing but fail.
 """
 
-from __future__ import annotations
-
 import re
 from functools import lru_cache
 

@@ -9,8 +9,6 @@ into a `BuiltBase`. `BuiltBase.compared_in` starts both adapters once, warns of 
 adapter lacks, and adds the comparison with the base to the check's setup.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from contextlib import closing
 from dataclasses import dataclass, replace

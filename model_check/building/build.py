@@ -13,8 +13,6 @@ they do not compile, they are left out.
 A *kit* is raft-ref's library for writing adapters in one language.
 """
 
-from __future__ import annotations
-
 import inspect
 import platform
 import re

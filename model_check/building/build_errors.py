@@ -9,8 +9,6 @@ compiles but has another API; else one in the library's code. ``choice.source`` 
 checkout, or None for a release.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Sequence

@@ -9,8 +9,6 @@ builds, so that builds share their compiled dependencies. A finished build is re
 holds a shared lock on each build that it uses, which protects the build from removal.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 from collections.abc import Callable, Iterator

@@ -8,8 +8,6 @@ user's checkout. A checkout becomes a path dependency: Cargo would ignore a ``[p
 version differs, and build the release instead.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -6,8 +6,6 @@ lets the checker feed the library's servers one event at a time. A library that 
 a *harness* instead, which runs a cluster by itself.
 """
 
-from __future__ import annotations
-
 import re
 from functools import cache
 from pathlib import Path

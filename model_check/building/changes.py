@@ -16,17 +16,15 @@ are no changes:
 {'vote': [3]}
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from difflib import SequenceMatcher
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from model_check.building.probes.table import SourceProbe
 from model_check.building.source_code import SourceFunction, code_lines, functions_in
 
-Sources: TypeAlias = Mapping[str, str]
+type Sources = Mapping[str, str]
 """The text of each file, by its name."""
 
 

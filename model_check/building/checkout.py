@@ -5,8 +5,6 @@ be cached under the digest of the earlier contents. A library is built from its 
 hidden ones. A project's own build may need anything, so it gets the `Tree` that Git sees.
 """
 
-from __future__ import annotations
-
 import hashlib
 import os
 import re
@@ -15,7 +13,7 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
-from typing import Literal, NamedTuple, TypeAlias
+from typing import Literal, NamedTuple
 
 from model_check.building.cache import cache_directory
 from model_check.building.errors import TargetError
@@ -44,11 +42,11 @@ class TreeFile(NamedTuple):
         return b"\0" in self.content[:8000]
 
 
-Files: TypeAlias = Mapping[str, bytes]
+type Files = Mapping[str, bytes]
 """The contents of files by their relative paths."""
-Tree: TypeAlias = dict[str, TreeFile]
+Tree = dict[str, TreeFile]
 """Files by their POSIX paths from a root."""
-FileChoice: TypeAlias = Callable[[Mapping[str, int]], Collection[str]]
+type FileChoice = Callable[[Mapping[str, int]], Collection[str]]
 """Returns the paths to read, given the size of each file."""
 
 

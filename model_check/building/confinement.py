@@ -10,8 +10,6 @@ A build may also write to its own ``$TMPDIR``. If it fails because another write
 exit code is 3. The network stays open, so a daemon such as Docker is not confined.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

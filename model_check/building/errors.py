@@ -4,8 +4,6 @@ None of them is a verdict on that Raft. The command line shows the message, and 
 code by the class.
 """
 
-from __future__ import annotations
-
 
 class TargetError(Exception):
     """A target cannot be loaded, built or run. The message says why, and what to do."""

@@ -4,8 +4,6 @@ Checking a Raft must not change its repository, nor run code that the repository
 commands only read: no hook or filter runs, and nothing is written or fetched.
 """
 
-from __future__ import annotations
-
 import os
 import subprocess
 from pathlib import Path

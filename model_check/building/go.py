@@ -8,8 +8,6 @@ user's checkout. A library with its own threads is built to run in virtual time;
 An *adapter* is a small program that links a Raft library, so that the checker can drive it.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

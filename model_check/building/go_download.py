@@ -7,8 +7,6 @@ https://go.dev/ref/mod#goproxy-protocol.
 It is needed to build the *supervisor*, with which raft-ref checks a Raft as a Linux program.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import os
@@ -142,7 +140,8 @@ def _is_private(patterns: str) -> bool:
     elements = _MODULE.split("/")
     globs = (pattern.rstrip("/").split("/") for pattern in patterns.split(","))
     return any(
-        len(glob) <= len(elements) and all(map(fnmatchcase, elements, glob)) for glob in globs
+        len(glob) <= len(elements) and all(map(fnmatchcase, elements, glob, strict=False))
+        for glob in globs
     )
 
 

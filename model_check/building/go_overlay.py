@@ -21,8 +21,6 @@ build constraint ``raftref``. The overlay settles that constraint, since a ``-ta
 build command would override one in ``GOFLAGS``.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -5,8 +5,6 @@ release's known bugs, and `projects.go_dependency` finds its sources. Go embeds 
 binary as lines of text, which a pattern finds without the go command.
 """
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 from typing import NamedTuple

@@ -9,8 +9,6 @@ blocked. Unlike the clock of ``testing/synctest``, it also advances while a goro
 mutex, so a goroutine may be paused while it holds a mutex.
 """
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

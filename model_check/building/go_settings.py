@@ -5,8 +5,6 @@ and to let a sandboxed build write to Go's caches. As in Go, an environment vari
 precedence over the file that ``go env -w`` writes.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from contextlib import suppress

@@ -20,8 +20,6 @@ Two kinds of bugs also explain other violations than those that they list:
   rules that were broken up to that bug's step, and not at the later failure.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import replace

@@ -4,8 +4,6 @@ That is a release, such as ``{"name": ..., "version": ...}``, or a user's checko
 in place of the version. Several commands' reports share this type.
 """
 
-from __future__ import annotations
-
 from typing import Annotated
 
 import msgspec

@@ -7,8 +7,6 @@ The library's sources are compiled in place of its jar. So a checkout may use Ma
 nothing is installed into the user's local repository.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

@@ -6,8 +6,6 @@ A pass says nothing about code that never ran. For ``--coverage``, `CoverageReco
 read it afterwards.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path

@@ -6,23 +6,20 @@ runs (`probes`). Coverage, and the search for the faulty lines, both read those 
 itself. Shipped libraries and users' projects each have a subclass.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import TypeAlias
 
 from model_check.building.assertions import failing_functions
 from model_check.building.base import BuiltBase
 from model_check.building.probes.table import ProbeTable, SourceProbe
 from model_check.findings.location import CodePlace
 
-CodeFilter: TypeAlias = Callable[[str, str], bool]
+type CodeFilter = Callable[[str, str], bool]
 """Given a file and a function's name: whether that function is protocol code. Protocol code is the
 Raft itself, without generated code, test helpers and transports."""
-Blocks: TypeAlias = Iterable[tuple[SourceProbe, int]]
+type Blocks = Iterable[tuple[SourceProbe, int]]
 """Blocks of code, each with 1 if it has run, and otherwise 0."""
 
 

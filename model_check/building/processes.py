@@ -5,8 +5,6 @@ gives the tool its own process group, and kills that group. It can also limit th
 tool may write.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

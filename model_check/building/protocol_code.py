@@ -5,8 +5,6 @@ library's manifest or a user's project file declares what to leave out. Tests, g
 raft-ref's own files are also known by their names and texts.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from fnmatch import fnmatchcase

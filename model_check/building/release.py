@@ -5,8 +5,6 @@ in a temporary copy of the library's *adapter*, raft-ref's program that depends 
 the user's registry settings apply.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from functools import cache

@@ -4,8 +4,6 @@ The user names a Git revision or a directory. A revision's files are read from G
 user's checkout is never touched.
 """
 
-from __future__ import annotations
-
 import io
 import os
 from collections.abc import Callable, Iterator, Mapping

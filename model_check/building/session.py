@@ -5,15 +5,11 @@ A check may ask for the same build of the Raft under test several times.
 session removes the temporary directories.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable
 from contextlib import AbstractContextManager, ExitStack, nullcontext
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import Any, TypeVar, cast
-
-_T = TypeVar("_T")
+from typing import Any, cast
 
 
 class BuildSession(ExitStack):
@@ -33,12 +29,12 @@ class BuildSession(ExitStack):
         self.building = building
         self._built: dict[Hashable, Any] = {}
 
-    def once(self, key: Hashable, name: str, build: Callable[[], _T]) -> _T:
+    def once[T](self, key: Hashable, name: str, build: Callable[[], T]) -> T:
         """Run ``build`` once per ``key``, showing it as ``name``, and return its result."""
         if key not in self._built:
             with self.building(name):
                 self._built[key] = build()
-        return cast("_T", self._built[key])
+        return cast("T", self._built[key])
 
     def scratch(self) -> Path:
         """Return a new, empty directory."""

@@ -6,8 +6,6 @@ functions a user has changed.
 Python is parsed by `ast`, and the others by tree-sitter; see `syntax_trees`.
 """
 
-from __future__ import annotations
-
 import ast
 import re
 import warnings
@@ -77,7 +75,7 @@ def python_functions(
     try:
         with warnings.catch_warnings(action="ignore"):
             pending: list[tuple[ast.AST, str]] = [(ast.parse(text.removeprefix("\ufeff")), "")]
-    except (SyntaxError, ValueError, RecursionError):
+    except SyntaxError, ValueError, RecursionError:
         return
     while pending:
         node, owner = pending.pop()

@@ -8,8 +8,6 @@ backtraces), and maps the frames to source files. The result is the first stack 
 The `ProbeTable` has the target's source files, and finds the function at a line.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 from itertools import groupby
@@ -103,7 +101,7 @@ def _file_of(frame: re.Match[str], table: ProbeTable) -> str:
 
     def similarity(file: str) -> tuple[int, int]:
         parts = Path(file).parts
-        return sum(map(eq, reversed(parts), reversed(path.parts))), -len(parts)
+        return sum(map(eq, reversed(parts), reversed(path.parts), strict=False)), -len(parts)
 
     return max(files, key=similarity, default="")
 

@@ -6,8 +6,6 @@ own threads, and are built once for all projects. The user needs no Go for that:
 release is installed, `go_download` gets one.
 """
 
-from __future__ import annotations
-
 import hashlib
 import shutil
 import sys

@@ -8,8 +8,6 @@ need no conversion. Parsing never fails. Code that the grammar does not know, su
 ``new(1)``, gives a node of the type ``ERROR``, and the code around it is parsed as usual.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from functools import cache, lru_cache

@@ -10,8 +10,6 @@ An *adapter* lets the checker *step* a Raft, one event at a time. A Raft with it
 paper. The *base* is the version before a change, and *probes* record which code runs.
 """
 
-from __future__ import annotations
-
 import shlex
 from abc import ABC, abstractmethod
 from collections.abc import Iterable

@@ -7,8 +7,6 @@ what to do.
 An *adapter* is a small program that links a Raft library, so that the checker can drive it.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shutil
@@ -16,7 +14,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import ClassVar, Literal, TypeAlias
+from typing import ClassVar, Literal
 
 from model_check.building.catalogue import Library, LibraryChoice
 from model_check.building.checkout import (
@@ -31,7 +29,7 @@ from model_check.building.errors import TargetError
 from model_check.building.processes import run_tool
 from raft_ref.support.text import abridged, listed
 
-Instrumentation: TypeAlias = Literal["none", "probes", "coverage"]
+type Instrumentation = Literal["none", "probes", "coverage"]
 """The code that a build adds to the library: `model_check.building.probes`, or the counters of the
 language's coverage tool."""
 

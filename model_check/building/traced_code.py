@@ -5,8 +5,6 @@ numbers. For a step function there is nothing to build: `TracedCode.blocks` turn
 trace function has noted into probes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass

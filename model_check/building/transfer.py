@@ -8,8 +8,6 @@ its own build cache when it first starts the adapter. So workers need no compile
 checkout, and all of them check the same program.
 """
 
-from __future__ import annotations
-
 import platform
 from collections.abc import Callable
 from dataclasses import dataclass

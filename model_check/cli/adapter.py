@@ -5,8 +5,6 @@ event at a time. ``adapter new`` is in `adapter_new`. ``adapter test`` and ``ada
 here.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from pathlib import Path
 

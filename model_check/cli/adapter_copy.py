@@ -5,8 +5,6 @@ several public libraries. A maintainer whose changes break it takes a copy to ed
 ``raft-ref.toml`` then points to that copy.
 """
 
-from __future__ import annotations
-
 import os
 import shlex
 from pathlib import Path
@@ -56,7 +54,7 @@ def _checkout_around(directory: Path, library: Library) -> Path | None:
     root = repository_root(directory) or (here if here in directory.parents else directory.parent)
     try:
         TOOLCHAINS[library.language].find_package(library, root)
-    except (TargetError, OSError):
+    except TargetError, OSError:
         return None
     return root
 

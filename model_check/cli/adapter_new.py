@@ -7,8 +7,6 @@ workflow. With ``--library``, `adapter_copy` copies a shipped adapter instead. A
 function needs no adapter, so ``_for_core`` writes only a test and a workflow.
 """
 
-from __future__ import annotations
-
 import shlex
 from pathlib import Path
 

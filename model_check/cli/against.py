@@ -4,8 +4,6 @@ The *target* is the Raft under test. With a base, ``raft-ref conform`` fails onl
 does not do too. The name may also come from the project file, ``raft-ref.toml``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass

@@ -6,8 +6,6 @@ are the text, the JSON report, the HTML page, JUnit and GitHub's annotations.
 A command that checks something ends with ``return give_answer(answer, report, ...)``.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable
 from pathlib import Path

@@ -5,8 +5,6 @@ that were written for another library could hide new bugs, so reading refuses su
 if it is not certain.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import partial

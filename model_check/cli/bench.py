@@ -1,8 +1,6 @@
 """``raft-ref bench`` and its subcommands: their options and output. `model_check.bench`
 measures."""
 
-from __future__ import annotations
-
 from contextlib import nullcontext
 from pathlib import Path
 

@@ -4,8 +4,6 @@
 the cluster's dependencies are an optional extra.
 """
 
-from __future__ import annotations
-
 import textwrap
 from pathlib import Path
 

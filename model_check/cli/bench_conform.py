@@ -5,8 +5,6 @@ the libraries' historical bugs it finds. The arguments of ``bench conform`` sele
 benchmarks. An *installation* is a copy of raft-ref: this one, or the one of ``--against``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 from tempfile import TemporaryDirectory

@@ -6,8 +6,6 @@ and plan: the random searches of the deep plan, up to a time limit. `model_check
 keeps the clock and compares the trials.
 """
 
-from __future__ import annotations
-
 import gc
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, closing

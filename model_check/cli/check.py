@@ -8,8 +8,6 @@ the bounds of a catalogued mutant, add that exploration in front, where it can o
 Only ``--max-term`` narrows the check to the exploration, so no pass rests on a default of one term.
 """
 
-from __future__ import annotations
-
 from dataclasses import asdict, dataclass, replace
 from functools import partial
 from pathlib import Path

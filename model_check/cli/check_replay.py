@@ -5,8 +5,6 @@ core as it is now, to see whether a fix has removed the violation. `model_check.
 prints its counterexamples with `export_run`.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import click

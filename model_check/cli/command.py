@@ -5,8 +5,6 @@ closed pipe into `PipeClosed`. `ImportedCommands` is its table of commands, whic
 first use. `LongCommand` is a command whose help text sorts its many options into sections.
 """
 
-from __future__ import annotations
-
 from collections import UserDict
 from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import contextmanager

@@ -6,8 +6,6 @@ An *adapter* is the program through which the checker drives a user's Raft, the 
 *plan* (the fixed list of searches), and writes the outcome.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """``raft-ref conform explore``: check the implementation behind an adapter exhaustively."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """``raft-ref conform play``: play runs on the implementation of Raft behind an adapter."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from pathlib import Path
 

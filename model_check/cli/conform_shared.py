@@ -6,8 +6,6 @@ deviations from the paper's rules. Each field becomes one or several options; se
 `model_check.cli.options.groups`.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 from model_check.adequacy import OF_SERVICE

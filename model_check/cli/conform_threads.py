@@ -5,8 +5,6 @@ turn to this module once they know that. It refuses the options that only a step
 calls `model_check.conform.threads.ThreadedCheck`.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from pathlib import Path

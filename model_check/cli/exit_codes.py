@@ -3,8 +3,6 @@
 Code 70, for a defect of raft-ref itself, is given by `raft_ref.entry.cli`.
 """
 
-from __future__ import annotations
-
 from model_check.output.verdicts import EXIT_CODES as EXIT_CODES
 from model_check.output.verdicts import AnyVerdict as AnyVerdict
 

@@ -6,8 +6,6 @@ of the first, the query string that describes a run and a position in it. The co
 the pages on this machine.
 """
 
-from __future__ import annotations
-
 import webbrowser
 from collections.abc import Iterator
 from contextlib import suppress

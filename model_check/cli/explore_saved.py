@@ -5,8 +5,6 @@ the whole run. A saved run is a report of ``check``, or a *schedule*, which list
 played on the code as it is now, so its violation may be gone.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 

@@ -4,8 +4,6 @@ The value is kept in click's context, so no command has to pass it on.
 `model_check.cli.answers.give_answer` asks `wants_annotations`.
 """
 
-from __future__ import annotations
-
 import click
 
 

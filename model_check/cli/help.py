@@ -6,8 +6,6 @@ command's entry in ``help.toml`` calls ``common``, and no ``rare`` subcommands. 
 file explains its fields.
 """
 
-from __future__ import annotations
-
 import re
 import tomllib
 from collections.abc import Iterable, Mapping, Sequence

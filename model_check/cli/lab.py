@@ -1,7 +1,5 @@
 """``raft-ref lab``: judge a solution of the Raft lab by its messages."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import click

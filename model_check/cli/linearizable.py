@@ -1,7 +1,5 @@
 """``raft-ref linearizable``: judge what the clients of a service observed."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import partial
 from pathlib import Path

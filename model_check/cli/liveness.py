@@ -7,8 +7,6 @@ commands only build the columns; ``_request_from`` chooses the rows, and ``_chec
 the table.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
 from functools import cache, partial

@@ -5,8 +5,6 @@
 dead-ends`` searches for a state from which no commit is possible any more.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path

@@ -1,7 +1,5 @@
 """``raft-ref maelstrom``: judge a Raft whose nodes speak Maelstrom's protocol."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from tempfile import mkdtemp
 

@@ -5,8 +5,6 @@ turns each error that the user can fix into one line on standard error and an ex
 exception is a defect of raft-ref, and propagates.
 """
 
-from __future__ import annotations
-
 import gc
 import os
 import signal
@@ -128,7 +126,7 @@ def run(arguments: Sequence[str] | None = None, started: float | None = None) ->
     except MemoryError:
         complain("raft-ref: inconclusive: out of memory; allow more (ulimit -v)", "inconclusive")
         return EXIT_INCONCLUSIVE
-    except (BrokenPipeError, PipeClosed):
+    except BrokenPipeError, PipeClosed:
         _silence_stdout()
         return EXIT_INCONCLUSIVE
     except Exception as error:

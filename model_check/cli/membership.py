@@ -1,7 +1,5 @@
 """``raft-ref rules membership``: which variant of membership changes needs which rule."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import click

@@ -1,7 +1,5 @@
 """``raft-ref mutants``: the bug catalogue, and whether the checker finds each bug."""
 
-from __future__ import annotations
-
 from functools import partial
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Writes a report or a table, and turns the errors of an input into messages, for all commands."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path

@@ -5,8 +5,6 @@ before its work, an output that would replace an input, another output or a file
 After the work, `save` and `saving` keep a failure to write from hiding the verdict.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Callable, Iterator, Mapping

@@ -5,8 +5,6 @@ plan itself: ``check rungs`` lists its searches, and ``mutants detection`` measu
 first finds each mutant.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -4,8 +4,6 @@ The code of ``raft-ref conform`` reports its phases to a `CheckObserver`, and kn
 `ShownProgress` is the observer that the command line gives it.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager

@@ -8,8 +8,6 @@ and membership changes.
 If the second part fails, `model_check.proof.failure` finds out why.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import click

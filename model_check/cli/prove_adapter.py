@@ -4,8 +4,6 @@ The user need not write ``adapter``: `ProveGroup` adds it to ``raft-ref prove --
 bare ``raft-ref prove`` in a project with a Python adapter.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import partial

@@ -6,11 +6,9 @@ finds a *witness*, a concrete input on which the real code must take that path a
 result. Witnesses can be written as test vectors.
 """
 
-from __future__ import annotations
-
 from functools import partial
 from pathlib import Path
-from typing import Literal, TypeAlias
+from typing import Literal
 
 import click
 
@@ -48,7 +46,7 @@ from model_check.support.deadline import Deadline
 from raft_ref.features import FEATURES
 from raft_ref.support.installation import how_to_add
 
-SolverChoice: TypeAlias = Literal["both"] | SolverName
+type SolverChoice = Literal["both"] | SolverName
 
 solver_option = click.option(
     "--solver",

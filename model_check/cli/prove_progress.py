@@ -1,7 +1,5 @@
 """``raft-ref prove progress``: the proof that Figure 2's source elects a leader and commits."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import click

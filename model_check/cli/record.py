@@ -1,7 +1,5 @@
 """``raft-ref record``: record the messages of a running test cluster, for ``raft-ref wire``."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 import signal

@@ -7,8 +7,6 @@ writes the *lock* file without which these cannot be used. ``rules necessary`` l
 at a time, and compares what breaks with what is on record.
 """
 
-from __future__ import annotations
-
 from functools import partial
 from pathlib import Path
 

@@ -4,8 +4,6 @@
 ``--mutant`` names another (`ReplayedCore`).
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path

@@ -5,8 +5,6 @@ A *schedule* is a file with the steps of a run, which ``raft-ref conform replay`
 fault that fails no check; its run goes into the subdirectory ``limits``.
 """
 
-from __future__ import annotations
-
 import os
 import shlex
 from collections.abc import Iterator

@@ -5,8 +5,6 @@ of its own. ``conform replay`` always needs an adapter, and also takes a baselin
 be the name of a library's known bug (`schedule_path`), and ``_play`` does the work.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 from dataclasses import dataclass, replace

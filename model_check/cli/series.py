@@ -4,20 +4,14 @@ Commands such as ``raft-ref mutants`` run one search for each item of a list. `i
 one is running, and keeps the results so far if time runs out.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
-from typing import TypeVar
 
 from model_check.cli.status_line import live_progress
 from model_check.kernel.explore import Budget, Figures
 from model_check.support.deadline import Deadline, enforced
 
-Q = TypeVar("Q")
-A = TypeVar("A")
 
-
-def in_turn(
+def in_turn[Q, A](
     questions: Sequence[Q],
     described: str,
     find: Callable[[Q, Budget, Callable[[Figures], None]], A],

@@ -4,8 +4,6 @@
 those commands: it turns the outcome of the check into an answer, prints that, and saves the runs.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path

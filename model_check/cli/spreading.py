@@ -4,11 +4,9 @@ For example, ``raft-ref mutants`` has one search for each planted bug. `Spreadin
 them one after the other, or all at once on a Ray cluster, and yields the results in order.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
-from typing import Literal, TypeVar
+from typing import Literal
 
 import click
 
@@ -22,9 +20,6 @@ from model_check.kernel.explore import Budget, Figures, ignore
 from model_check.kernel.means import ADDRESS_HELP
 from model_check.support.deadline import Deadline, enforced
 from raft_ref.support.systems import require
-
-Q = TypeVar("Q")
-A = TypeVar("A")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -54,7 +49,7 @@ class Spreading:
             refuse(given("address", "workers"), "needs --engine ray")
         return self.engine == "ray"
 
-    def search_each(
+    def search_each[Q, A](
         self,
         questions: Sequence[Q],
         described: str,

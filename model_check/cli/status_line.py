@@ -5,8 +5,6 @@
 or an exploration.
 """
 
-from __future__ import annotations
-
 import sys
 import threading
 import time

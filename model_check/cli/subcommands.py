@@ -1,7 +1,5 @@
 """Commands that run by themselves and also have subcommands, such as ``raft-ref prove``."""
 
-from __future__ import annotations
-
 import click
 
 from model_check.cli.options.usage import given, refuse

@@ -1,7 +1,5 @@
 """``raft-ref toy``: the toy Raft that comes with the package, behind its adapter."""
 
-from __future__ import annotations
-
 import inspect
 
 import click

@@ -5,8 +5,6 @@ checks each step against Raft's rules (`model_check.trace`), and gives the answe
 set of allowed deviations from those rules, and each format has a default one.
 """
 
-from __future__ import annotations
-
 import gc
 import sqlite3
 from collections.abc import Iterator

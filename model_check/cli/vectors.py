@@ -1,7 +1,5 @@
 """``raft-ref vectors``: the answers of the core, as test vectors for other test suites."""
 
-from __future__ import annotations
-
 import time
 from dataclasses import dataclass
 from pathlib import Path

@@ -1,7 +1,5 @@
 """``--verbose``. Printing and progress both depend on it, so the context keeps its value."""
 
-from __future__ import annotations
-
 import click
 from click.core import ParameterSource
 

@@ -1,7 +1,5 @@
 """``raft-ref wire``: judge an unchanged Raft by its recorded messages."""
 
-from __future__ import annotations
-
 import sqlite3
 from pathlib import Path
 

@@ -5,8 +5,6 @@ whether its history is linearizable. A `ClusterJudgement` is the result for one 
 is violated becomes a cause.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import asdict
 

@@ -1,11 +1,9 @@
 """The checks that are common to all runs of a cluster, live or simulated."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Literal, TypeAlias
+from typing import Literal
 
 import msgspec
 
@@ -33,7 +31,7 @@ from raft_ref.cluster.workload import COUNTING
 from raft_ref.types import NodeId
 from spec.monitor.profiles import PAPER
 
-ClusterVerdict: TypeAlias = Literal["holds", "violated", "inconclusive"]
+type ClusterVerdict = Literal["holds", "violated", "inconclusive"]
 
 MAX_SECONDS = 600.0
 """The usual time limit for checking the history, and for judging the traces."""

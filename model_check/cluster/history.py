@@ -1,7 +1,5 @@
 """Converts the operations of clients to histories that can be checked for linearizability."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The reports of ``raft-ref cluster torture`` and ``raft-ref cluster simulate``."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import asdict, fields

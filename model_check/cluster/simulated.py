@@ -1,7 +1,5 @@
 """Runs and checks simulations, in the order of their seeds, up to the first violation."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Mapping
 from dataclasses import asdict, dataclass, field

@@ -1,7 +1,5 @@
 """The state of running servers as a table."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 
 import rich.table

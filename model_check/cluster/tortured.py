@@ -4,8 +4,6 @@ Besides the checks of the clients' history and the servers' traces (`checks`), i
 and snapshots that the servers have left on their disks.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 

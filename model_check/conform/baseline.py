@@ -5,18 +5,13 @@ them, so accepting one can uncover the next. With ``--update-baseline``, `GivenB
 therefore checks, appends the new findings, and checks again, until nothing is new.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TypeVar
 
 from model_check.findings.baseline_file import NewEntry
 from model_check.findings.signature import Baseline
 from model_check.support.deadline import Deadline
-
-_ResultT = TypeVar("_ResultT")
 
 
 @dataclass(frozen=True)
@@ -29,15 +24,15 @@ class GivenBaseline:
     """Appends entries to the file, and returns all its entries, or None if it cannot be written.
     None unless the check is to accept its new findings."""
 
-    def checked(
+    def checked[ResultT](
         self,
-        check: Callable[[Baseline], _ResultT],
-        entries_of: Callable[[_ResultT], Sequence[NewEntry]],
+        check: Callable[[Baseline], ResultT],
+        entries_of: Callable[[ResultT], Sequence[NewEntry]],
         deadline: Deadline,
         say: Callable[[str], None],
         *,
         most_updates: int,
-    ) -> _ResultT:
+    ) -> ResultT:
         """Return the result of ``check``, or when updating, of its last repetition.
 
         ``entries_of`` gives the entries that would accept a result's new findings. They are added

@@ -9,8 +9,6 @@ goes to `threads`. Any other is *stepped* through its adapter: the adapter is te
 reached, and the location of each cause in the source.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, ExitStack, contextmanager
 from dataclasses import replace

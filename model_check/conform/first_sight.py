@@ -4,8 +4,6 @@ Comparing, shortening and locating a finding may take minutes. The answer then h
 the first runs are deleted once it is written.
 """
 
-from __future__ import annotations
-
 import re
 import shlex
 import sys

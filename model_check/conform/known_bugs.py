@@ -15,13 +15,10 @@ Nothing else ties it to that bug, so it loses the name unless the release shows 
 its run.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Sequence
 from contextlib import closing
 from dataclasses import replace
 from functools import partial
-from typing import TypeAlias
 
 from model_check.building.errors import TargetError
 from model_check.building.known_bugs import (
@@ -53,7 +50,7 @@ from model_check.stepped.servers.against import comparison_with
 from model_check.stepped.setup import AdapterSetup
 from model_check.support.deadline import Deadline
 
-_Cause: TypeAlias = ViolationGroup[SearchFinding[ReplayedViolation]]
+type _Cause = ViolationGroup[SearchFinding[ReplayedViolation]]
 
 
 class BugNames:

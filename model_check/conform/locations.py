@@ -9,13 +9,11 @@ error are kept.
 takes the first before the search for consequences, which may use up the budget or the patience.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from msgspec import structs
 
@@ -36,8 +34,6 @@ from model_check.stepped.setup import AdapterSetup
 from model_check.support.deadline import Deadline, OutOfTime, enforced
 from model_check.support.stop_reason import limit_of
 
-_OutcomeT = TypeVar("_OutcomeT", bound=CheckOutcome[Any, Any])
-
 LEAST_SECONDS = 2.5
 """The least time for the passing runs with which a finding's run is compared."""
 SLOW_SECONDS = 10.0
@@ -50,9 +46,9 @@ STARTS = 2
 _ERRORS = TargetError, AdapterFailed, OSError
 
 
-def with_locations(
-    outcome: _OutcomeT, locations: Iterator[CauseLocation], deadline: Deadline | None = None
-) -> _OutcomeT:
+def with_locations[OutcomeT: CheckOutcome[Any, Any]](
+    outcome: OutcomeT, locations: Iterator[CauseLocation], deadline: Deadline | None = None
+) -> OutcomeT:
     """Return ``outcome`` with the ``locations`` that can be found within the rest of the budget.
     An error or an interrupt only ends locating: the verdict stands, and the outcome says why."""
     found = dict[int, CauseLocation]()

@@ -5,8 +5,6 @@ for the changed lines that no run reaches. A `Measurement` is made before the se
 start the target by its ``command``; `Measurement.finish` reads the result afterwards.
 """
 
-from __future__ import annotations
-
 from model_check.building.base import BuiltBase
 from model_check.building.measuring import ChangeRecorder, CoverageRecorder
 from model_check.building.session import BuildSession

@@ -4,8 +4,6 @@
 `model_check.cli.progress.ShownProgress` is the subclass that prints.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import AbstractContextManager, nullcontext
 from typing import TYPE_CHECKING

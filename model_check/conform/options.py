@@ -5,8 +5,6 @@
 program through which it is driven. The *plan* is the fixed list of searches.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from pathlib import Path

@@ -8,26 +8,22 @@ own threads. Only two things depend on it: the type of the violations, and the r
 `model_check.conform.stepped` and `model_check.conform.threads` define those.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
-from typing import Generic, Literal, NamedTuple, TypeAlias, TypeVar
+from typing import Literal, NamedTuple
 
 from model_check.building.coverage.meter import CodeCoverage
 from model_check.building.target import Target
 from model_check.findings.availability import AvailabilityLimit
 from model_check.findings.base import OldEvidence, OldViolations
 from model_check.findings.consequence import rank
-from model_check.findings.grouping import ViolationGroup, ViolationT
+from model_check.findings.grouping import ViolationGroup
 from model_check.findings.location import CauseLocation
 from model_check.findings.signature import Baseline, Signature
 from model_check.output.verdicts import Status
 from model_check.stepped.protocol.process import AdapterFailed
 
-WorkT = TypeVar("WorkT")
-
-CheckVerdict: TypeAlias = Literal[
+type CheckVerdict = Literal[
     "conforms",
     "played",
     "not reproduced",
@@ -98,7 +94,7 @@ class ReachedCode:
 
 
 @dataclass(frozen=True, kw_only=True)
-class CheckOutcome(Generic[ViolationT, WorkT]):
+class CheckOutcome[ViolationT, WorkT]:
     """A verdict on ``target``, with its causes."""
 
     target: Target

@@ -10,13 +10,10 @@ the run needs them. A schedule that was saved for nondeterminism is instead play
 processes, which are compared.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
-from typing import TypeVar
 
 from model_check.building.target import target_of
 from model_check.conform.outcome import BaselineUse, CheckOutcome
@@ -45,8 +42,6 @@ from model_check.stepped.setup import AdapterSetup
 from model_check.support.deadline import Deadline
 from spec.monitor.fallbacks import fallbacks_for
 from spec.monitor.profiles import Profile
-
-_ResultT = TypeVar("_ResultT")
 
 SIMPLIFYING_SECONDS = 20.0
 """The time limit on the search for simpler settings than those of a replayed run."""
@@ -87,9 +82,9 @@ def _played(
     """Return the run with one finding at most, preferably that for which it was saved."""
     saved = saved_label(schedule)
 
-    def result_of(
-        play: Callable[[AdapterSetup], _ResultT], run_in: Callable[[_ResultT], ReplayResult]
-    ) -> tuple[_ResultT, ReplayResult]:
+    def result_of[ResultT](
+        play: Callable[[AdapterSetup], ResultT], run_in: Callable[[ResultT], ReplayResult]
+    ) -> tuple[ResultT, ReplayResult]:
         first = with_fallbacks(play, setup, fallbacks_for(limit), run_in)
         if accepted.entries:
             result = accepted.played_on(play, first, run_in)

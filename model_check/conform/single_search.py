@@ -6,13 +6,10 @@ a finding is only a known, harmless deviation from the paper, both allow that de
 again.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
-from typing import TypeVar
 
 from model_check.adequacy import LEADER_COMPLETENESS
 from model_check.conform.baseline import GivenBaseline
@@ -33,8 +30,6 @@ from model_check.stepped.setup import AdapterSetup
 from model_check.support.deadline import Deadline, enforced
 from spec.monitor.fallbacks import fallbacks_for, with_conditional
 from spec.monitor.profiles import Profile
-
-_ResultT = TypeVar("_ResultT", Conformance, Campaign)
 
 MOST_UPDATES = 50
 """Playing ends at its first finding, so an update of the baseline may need many passes."""
@@ -118,9 +113,9 @@ def _needs_second_term(result: Conformance) -> bool:
     return result.setup.has_default_terms and is_untested and LEADER_COMPLETENESS in result.judged
 
 
-def _allowing_deviations(
-    search: Callable[[AdapterSetup], _ResultT], setup: AdapterSetup, limit: Profile | None
-) -> _ResultT:
+def _allowing_deviations[ResultT: (Conformance, Campaign)](
+    search: Callable[[AdapterSetup], ResultT], setup: AdapterSetup, limit: Profile | None
+) -> ResultT:
     """Repeat ``search`` with the harmless deviations from the paper that its findings call for."""
     return with_fallbacks(
         search, setup, with_conditional(fallbacks_for(limit)), lambda result: result

@@ -6,11 +6,9 @@ from a single search or a replay, and groups violations by the rule that their r
 `outcome_of_failure` is for an adapter that has failed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from model_check.building.known_bugs import KnownBug
 from model_check.building.target import target_of
@@ -44,7 +42,7 @@ class RepeatedRun(NamedTuple):
     actions: int
 
 
-SingleSearch: TypeAlias = Campaign | Conformance | ReplayResult | PlayedSchedule
+type SingleSearch = Campaign | Conformance | ReplayResult | PlayedSchedule
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -74,7 +72,7 @@ class SteppedWork:
     """
 
 
-SteppedOutcome: TypeAlias = CheckOutcome[ReplayedViolation, SteppedWork]
+type SteppedOutcome = CheckOutcome[ReplayedViolation, SteppedWork]
 
 
 def blamed_steps(

@@ -10,8 +10,6 @@ The harness of a user's own Raft is the *world* (`model_check.world.judges`). It
 can be saved, which `replay_file` repeats, and made without faults, which `self_test` does.
 """
 
-from __future__ import annotations
-
 import json
 import shlex
 import shutil
@@ -22,7 +20,6 @@ from functools import cached_property, partial
 from itertools import chain
 from math import ceil
 from pathlib import Path
-from typing import TypeAlias
 
 from msgspec import structs
 
@@ -95,7 +92,7 @@ class ThreadedWork:
     """The evidence that the messages are misread."""
 
 
-ThreadedOutcome: TypeAlias = CheckOutcome[SimilarViolations, ThreadedWork]
+type ThreadedOutcome = CheckOutcome[SimilarViolations, ThreadedWork]
 
 
 @dataclass(frozen=True)

@@ -8,8 +8,6 @@ Without bounds, ``check`` runs a *plan* of many searches, which tells its findin
 with `explain_run`, `core_finding` and `located`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import cast

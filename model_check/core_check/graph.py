@@ -4,13 +4,11 @@ networkx is imported only when a graph is written, since importing it would take
 start-up time of ``raft-ref check``.
 """
 
-from __future__ import annotations
-
 import io
 import json
 from collections.abc import Callable
 from functools import cache
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING
 
 from model_check.kernel.state_graph import GRAPH_LIMIT, state_graph
 from model_check.raft.system import RaftSystem
@@ -26,7 +24,7 @@ from raft_ref import NodeState, role_name
 if TYPE_CHECKING:
     import networkx as nx
 
-    FileGraph: TypeAlias = nx.MultiDiGraph[int]
+    type FileGraph = nx.MultiDiGraph[int]
 
 
 def graph_file(

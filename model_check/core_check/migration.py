@@ -4,8 +4,6 @@
 old report gets the fields that have been added since, and the present id of its mutant.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 
@@ -19,7 +17,7 @@ def upgraded_report(text: str) -> str:
     """``text`` as it would be written now. Anything but a report of ``check`` stays as it is."""
     try:
         report = json.loads(text)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return text
     if not isinstance(report, dict) or ADDED_FIELDS.keys() <= report.keys():
         return text

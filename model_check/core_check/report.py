@@ -4,10 +4,8 @@ A report holds the whole setup and any counterexample, and `parse_report` reads 
 replay. The report on the plan embeds a `CheckReport` for each finding.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
-from typing import Annotated, Literal, NamedTuple, TypeAlias
+from typing import Annotated, Literal, NamedTuple
 
 import msgspec
 from msgspec import UNSET, Meta, UnsetType
@@ -60,7 +58,7 @@ class LosePart(ActionPart, frozen=True, kw_only=True, tag="lose"):
     message: Encoded
 
 
-AnyActionPart: TypeAlias = OccurPart | DeliverPart | LosePart
+AnyActionPart = OccurPart | DeliverPart | LosePart
 
 
 class ViolationPart(ReportPart, frozen=True, kw_only=True):
@@ -118,7 +116,7 @@ class CheckReport(ExplorationReport, frozen=True, kw_only=True):
     """What this finding's cause leads to, in words. Only in the default plan's report."""
 
 
-ReplayVerdict: TypeAlias = Literal["violated", "not_reproduced", "inconclusive"]
+type ReplayVerdict = Literal["violated", "not_reproduced", "inconclusive"]
 
 
 class ReplayReport(Report, frozen=True, kw_only=True):

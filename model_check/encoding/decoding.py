@@ -1,19 +1,13 @@
 """Decodes JSON strictly against a type, and says what is wrong with invalid input."""
 
-from __future__ import annotations
-
-from typing import TypeVar
-
 import msgspec
-
-_T = TypeVar("_T")
 
 
 class AdapterProtocolError(Exception):
     """An adapter violated the protocol; the message says how."""
 
 
-def decode_strictly(text: bytes, decoder: msgspec.json.Decoder[_T]) -> _T:
+def decode_strictly[T](text: bytes, decoder: msgspec.json.Decoder[T]) -> T:
     """Decode ``text`` with ``decoder``.
 
     Raises:

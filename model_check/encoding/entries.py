@@ -1,7 +1,5 @@
 """Builds log entries and logs from JSON. Equal entries are one object, so logs compare quickly."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from functools import lru_cache

@@ -6,11 +6,9 @@ further fields. `EventTypes` derives the subclasses from the one list in `raft_r
 a new event appears in every format and schema by itself.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterable, Mapping
-from typing import Any, Generic, TypeVar, Union, cast
+from typing import Any, Union, cast
 
 import msgspec
 from msgspec import Struct
@@ -20,8 +18,6 @@ from model_check.encoding.parts import Format
 from model_check.encoding.values import ConfigurationPart, configuration_part, members_in
 from raft_ref import Members
 from raft_ref.event_kinds import EVENT_KINDS, EnvironmentEvent, EventKind, kind_of
-
-_S = TypeVar("_S", bound=Struct)
 
 _PUBLISHED_STEMS = {"transfer": "BeginTransfer", "read": "BeginRead", "change": "BeginChange"}
 """The type names that the schemas of adapters and schedules use for these events. Their
@@ -38,9 +34,9 @@ def regular_stem(kind: EventKind) -> str:
     return kind.name.title().replace("_", "")
 
 
-def subtype(
-    base: type[_S], name: str, tag: str, doc: str, fields: Iterable[tuple[str, Any]] = ()
-) -> type[_S]:
+def subtype[S: Struct](
+    base: type[S], name: str, tag: str, doc: str, fields: Iterable[tuple[str, Any]] = ()
+) -> type[S]:
     """A subclass of ``base``. It is added to the module of ``base``, where pickle looks for it."""
     made = msgspec.defstruct(
         name,
@@ -53,10 +49,10 @@ def subtype(
         kw_only=True,
     )
     setattr(sys.modules[base.__module__], name, made)
-    return cast("type[_S]", made)
+    return cast("type[S]", made)
 
 
-def event_type(base: type[_S], name: str, kind: EventKind, values: Format) -> type[_S]:
+def event_type[S: Struct](base: type[S], name: str, kind: EventKind, values: Format) -> type[S]:
     """Define the subclass of ``base`` for one kind of event. ``values`` encodes its argument."""
     shapes = [kind.argument.shape] if kind.argument else []
     fields = [(kind.argument_name, values.type_of(shape)) for shape in shapes]
@@ -68,18 +64,18 @@ def union_of(*types: type) -> Any:
     return Union[types]  # noqa: UP007 - generated at run time
 
 
-class EventTypes(Generic[_S]):
+class EventTypes[S: Struct]:
     """A `msgspec` type for each kind of event, for a format that refers to servers by number."""
 
-    def __init__(self, base: type[_S], suffix: str) -> None:
-        self.types: Mapping[str, type[_S]] = {
+    def __init__(self, base: type[S], suffix: str) -> None:
+        self.types: Mapping[str, type[S]] = {
             name: event_type(base, published_stem(kind) + suffix, kind, FORMAT)
             for name, kind in EVENT_KINDS.items()
         }
         """The type of each event, by the event's name."""
         self._kinds = {made: EVENT_KINDS[name] for name, made in self.types.items()}
 
-    def part(self, event: EnvironmentEvent, **others: object) -> _S:
+    def part(self, event: EnvironmentEvent, **others: object) -> S:
         """Encode ``event``. ``others`` are the fields of the base class."""
         kind = kind_of(event)
         if kind.argument is not None:
@@ -88,7 +84,7 @@ class EventTypes(Generic[_S]):
             others[kind.argument_name] = configuration_part(value) if is_members else value
         return self.types[kind.name](**others)
 
-    def event(self, part: _S) -> EnvironmentEvent:
+    def event(self, part: S) -> EnvironmentEvent:
         """Decode the event in ``part``."""
         kind = self._kinds[type(part)]
         value = getattr(part, kind.argument_name, None)

@@ -11,11 +11,9 @@ The rules can read the core's kinds (`MESSAGE_TYPES`). From an adapter, they can
 library's own ``name`` for a message.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import Annotated, Any, TypeVar, cast
+from typing import Annotated, Any, cast
 
 import msgspec
 from msgspec import Struct
@@ -36,8 +34,6 @@ from raft_ref.messages import AppendEntriesReply, BasicMessage, ReadIndex
 from raft_ref.schema import members_of
 from raft_ref.tracing import kind_name
 from spec.observation.extensions.pulling import IMPLIED_FIELDS, PULL_TYPES, LastEntryReply
-
-_T = TypeVar("_T")
 
 
 class MessagePart(
@@ -158,7 +154,7 @@ class AdapterMessage(_WithMeaning):
 def _with_sorted_keys(text: str) -> bytes | str:
     try:
         return msgspec.json.encode(msgspec.json.decode(text), order="sorted")
-    except (msgspec.MsgspecError, UnicodeError, RecursionError):  # such as a number beyond a float
+    except msgspec.MsgspecError, UnicodeError, RecursionError:  # such as a number beyond a float
         return text
 
 
@@ -221,10 +217,10 @@ def term_in(message: AdapterMessage) -> int | None:
     return _field(message, "term", int)
 
 
-def _field(message: AdapterMessage, name: str, kind: type[_T]) -> _T | None:
+def _field[T](message: AdapterMessage, name: str, kind: type[T]) -> T | None:
     try:
         return msgspec.json.decode(_RAW_DECODER.decode(message.fields)[name], type=kind)
-    except (KeyError, msgspec.ValidationError):
+    except KeyError, msgspec.ValidationError:
         return None
 
 

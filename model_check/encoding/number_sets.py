@@ -3,12 +3,10 @@
 An adapter lists a server's pending reads so, of which a run may have thousands in each state.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Set
 from dataclasses import dataclass
 from itertools import chain, count
-from typing import Annotated, TypeAlias, TypeVar
+from typing import Annotated
 
 from msgspec import Meta
 
@@ -18,10 +16,9 @@ from raft_ref.support.limits import MAX_EXPANDED
 
 # Not tuple[Natural, Natural]: msgspec 0.23 crashes on that in a union with a constrained number.
 _Pair = Annotated[tuple[Natural, ...], Meta(min_length=2, max_length=2)]
-NumberRanges: TypeAlias = tuple[Natural | _Pair, ...]
+type NumberRanges = tuple[Natural | _Pair, ...]
 """Each item is a single number, or the first and last number of a range."""
 
-_T = TypeVar("_T")
 _FEW = 32
 """The most numbers that are stored as a `frozenset` rather than as a `BitSet`."""
 
@@ -54,7 +51,7 @@ class BitSet(Set[int]):
         return frozenset(self).difference(other)
 
     @classmethod
-    def _from_iterable(cls, items: Iterable[_T]) -> frozenset[_T]:
+    def _from_iterable[T](cls, items: Iterable[T]) -> frozenset[T]:
         return frozenset(items)
 
 

@@ -9,13 +9,11 @@ Each file format (adapters, traces, vectors) has one `Format` with its conventio
 names servers. A new kind or field of the core then needs no change there.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from functools import cache, partial
 from inspect import cleandoc
-from typing import Annotated, Any, TypeAlias, Union, assert_never
+from typing import Annotated, Any, Union, assert_never
 
 import msgspec
 from msgspec import UNSET, Meta, Struct
@@ -141,7 +139,7 @@ def value_of(value_type: type, part: Struct, **others: object) -> Any:
     return value_type(**others)
 
 
-_Conversion: TypeAlias = Callable[[Any], object] | None
+type _Conversion = Callable[[Any], object] | None
 """From JSON data to a value; None if they are the same."""
 
 

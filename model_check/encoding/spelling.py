@@ -4,8 +4,6 @@ This is the slow path, for values that a strict decoder has refused. The format'
 repair. A value that cannot be repaired is left as it is, so that the decoder reports it.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Mapping
 from functools import cache, lru_cache

@@ -1,7 +1,5 @@
 """The JSON types of numbers, log entries and configurations, which several formats share."""
 
-from __future__ import annotations
-
 from functools import lru_cache
 from typing import Annotated
 

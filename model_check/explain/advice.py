@@ -1,7 +1,5 @@
 """Advice on what to do after a check that was stopped before it reached a verdict."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from model_check.support.caller import for_caller

@@ -5,8 +5,6 @@ of them. `ALLOWED` has a phrase for each built-in one, and `allowed_caveat` list
 profile in one row, so that a pass says what it has let through.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from pathlib import PurePath
 

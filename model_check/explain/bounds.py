@@ -4,8 +4,6 @@ An *exploration* visits all states of a cluster within some bounds, so its verdi
 beyond them. Its answer therefore lists them in a row, which `bounds_caveat` makes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from model_check.output.answer import Row

@@ -11,8 +11,6 @@ finds the steps that carry a breach to the final violation, and `is_delayed` the
 out of date. `stays_in_memory` follows one server's later steps up to its crash.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple

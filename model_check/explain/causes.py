@@ -11,8 +11,6 @@ has found. Both have labelled rows of evidence (``_rows``), and the run's steps 
 them, with a remark under each decisive one (``_marks``).
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import cached_property

@@ -8,8 +8,6 @@ and topics that relate it to Raft's rules. `story` joins the clauses into senten
 heaviest steps of a long run.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Mapping
 from contextlib import suppress

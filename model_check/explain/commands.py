@@ -5,8 +5,6 @@ lacks: the *adapter*, the program that drives the user's Raft, and each option o
 differs from its default.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from model_check.building.target import target_of

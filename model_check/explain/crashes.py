@@ -4,8 +4,6 @@ The text (``failure``) is a panic, exception or stack trace of the implementatio
 may be written in any language.
 """
 
-from __future__ import annotations
-
 import re
 
 from model_check.findings.crashes import without_traceback

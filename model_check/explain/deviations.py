@@ -4,8 +4,6 @@ Real libraries deviate from the paper in ways that are known to be safe. A `Prof
 such deviations that a check does not report. A pass must name them; `allowed` has its caveat.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 
 from model_check.explain.notes import Note

@@ -4,19 +4,15 @@ A *milestone* is an event, such as a commit, that shows how far the runs got. A 
 *vacuous* if no run has reached a milestone without which it cannot fail; `warnings` names those.
 """
 
-from __future__ import annotations
-
-from collections.abc import Collection, Iterable, Iterator, Mapping
+from collections.abc import Collection, Hashable, Iterable, Iterator, Mapping
 
 from model_check.explain.notes import Note, UntestedNote
 from model_check.kernel.explore import Exploration
-from model_check.kernel.node import M
 from model_check.output.rows import count
 from spec.milestones import MILESTONES, RaftMilestone
-from spec.property_forms import E
 
 
-def describe_figures(found: Exploration[E, M]) -> str:
+def describe_figures[E: Hashable, M: Hashable](found: Exploration[E, M]) -> str:
     """Return the states, transitions, depth and speed of an exploration, in one line."""
     return (
         f"{found.states:,} states, {found.transitions:,} transitions, depth {found.depth}, "
@@ -24,7 +20,9 @@ def describe_figures(found: Exploration[E, M]) -> str:
     )
 
 
-def describe_engine(engine: str, found: Exploration[E, M], *work: str) -> str:
+def describe_engine[E: Hashable, M: Hashable](
+    engine: str, found: Exploration[E, M], *work: str
+) -> str:
     """Return how the states were explored: the ``engine``, its workers, each technique by which it
     merged or skipped states, the phrases on its ``work``, and its use of memory."""
     parts = [f"{engine} engine", count(found.workers, "worker")]
@@ -44,7 +42,7 @@ def describe_engine(engine: str, found: Exploration[E, M], *work: str) -> str:
     return ", ".join(parts)
 
 
-def describe_length(found: Exploration[E, M]) -> str:
+def describe_length[E: Hashable, M: Hashable](found: Exploration[E, M]) -> str:
     """Return the number of actions to the violation, after "≤" if a shorter run may exist."""
     if found.violation is None:
         return ""
@@ -62,7 +60,7 @@ def reached_rows(
     yield "not reached", ", ".join(name for name in names if name not in reached)
 
 
-def describe_stop(found: Exploration[E, M]) -> str:
+def describe_stop[E: Hashable, M: Hashable](found: Exploration[E, M]) -> str:
     """Return why an exploration ended early, and how many states it left unexpanded."""
     if not found.states:
         return f"stopped by {found.stopped_by}; nothing was explored"
@@ -72,7 +70,9 @@ def describe_stop(found: Exploration[E, M]) -> str:
     )
 
 
-def warnings(found: Exploration[E, M], vacuous: Mapping[str, Iterable[str]]) -> Iterator[Note]:
+def warnings[E: Hashable, M: Hashable](
+    found: Exploration[E, M], vacuous: Mapping[str, Iterable[str]]
+) -> Iterator[Note]:
     """Yield the engine's notes on an exploration, and warnings on the ``vacuous`` properties."""
     yield from map(Note, found.notes)
     if found.states:  # before the first state, a warning for each property would say nothing

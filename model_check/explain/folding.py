@@ -5,8 +5,6 @@ same few actions repeat many times. It is shown as one *move* per server, such a
 commands". Every other action is a move of its own.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 from itertools import pairwise

@@ -4,8 +4,6 @@
 executes, and passing runs seldom do. Every check that names places does so by `with_location`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

@@ -4,8 +4,6 @@
 merges those of one kind into a single row. `notes_section` has each note without a row of its own.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from dataclasses import KW_ONLY, dataclass
 from typing import Literal

@@ -5,8 +5,6 @@ For any other Raft, which an *adapter* program drives, the test holds the run in
 form, and calls ``raft-ref conform replay``.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from dataclasses import fields, is_dataclass, replace

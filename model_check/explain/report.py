@@ -4,10 +4,8 @@ An *exploration* visits all states of a cluster within some bounds. *Milestones*
 an election or a commit, that show how far it got. `model_check.output.report` has the base classes.
 """
 
-from __future__ import annotations
-
-from collections.abc import Iterable, Mapping, Sequence
-from typing import TYPE_CHECKING, Annotated, Any, TypeAlias, get_type_hints
+from collections.abc import Hashable, Iterable, Mapping, Sequence
+from typing import TYPE_CHECKING, Annotated, Any, get_type_hints
 
 import msgspec
 from msgspec import UNSET, Meta, Struct, UnsetType
@@ -17,13 +15,11 @@ from model_check.findings.stall import HealingWorkload, Stall
 from model_check.kernel.explore import Beam, Exploration
 from model_check.kernel.means import EngineName
 from model_check.kernel.monitor import Violation
-from model_check.kernel.node import M
 from model_check.kernel.option import options_of
 from model_check.output.report import Count, Duration, Positive, Report, ReportPart, part_from
 from model_check.raft.bounds import OF_THE_CORE, Bounds
 from spec.milestones import MILESTONES, RaftMilestone
 from spec.monitor.run import RuleViolation
-from spec.property_forms import E
 
 ProfileName = Annotated[
     str | None,
@@ -74,8 +70,8 @@ def _bounds_part(name: str, bounds: Iterable[str]) -> type[Struct]:
 
 
 if TYPE_CHECKING:
-    BoundsPart: TypeAlias = Struct
-    AdapterBoundsPart: TypeAlias = Struct
+    BoundsPart = Struct
+    AdapterBoundsPart = Struct
 else:
     BoundsPart = _bounds_part("BoundsPart", options_of(Bounds))
     AdapterBoundsPart = _bounds_part(
@@ -124,7 +120,7 @@ class ExplorationReport(Report, frozen=True, kw_only=True):
     """Milestones, each with the fewest actions to it, or null if it was not reached."""
 
 
-def exploration_report(
+def exploration_report[E: Hashable, M: Hashable](
     command: str,
     engine: EngineName,
     found: Exploration[E, M],

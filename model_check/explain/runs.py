@@ -5,11 +5,9 @@ these, and ``--show mermaid`` the diagram. Both go *move* by move: a move is one
 repetitions that `model_check.explain.folding` has merged.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterator
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from model_check.explain.folding import ShownMove, describe_move, shown_moves
 from model_check.findings.crashes import without_traceback
@@ -27,7 +25,7 @@ from model_check.stepped.describe_violation import violation_clause
 from model_check.stepped.state_changes import changes
 from raft_ref.support.text import abridged
 
-Rendering: TypeAlias = Literal["table", "mermaid", "pytest"]
+type Rendering = Literal["table", "mermaid", "pytest"]
 """The values of ``--show``: the ways to print a run."""
 
 MOST_LINES = 20

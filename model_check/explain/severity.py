@@ -9,8 +9,6 @@ risk" for rules that serve only liveness, or else what the rule's group prevents
 votes, that is two leaders in a term and lost commits.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 
 from model_check.explain.worst_cases import at_worst

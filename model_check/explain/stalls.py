@@ -5,8 +5,6 @@ gives the labelled rows of its finding. ``stall.begins`` is the number of steps 
 end, and ``stall.cycle`` the number before the steps begin to repeat, if they do.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 

@@ -6,8 +6,6 @@ happen before a rule can be broken, and why the proof does not assume it. `why_u
 how a replay without a violation has ended.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from model_check.findings import stall

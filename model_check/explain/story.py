@@ -9,8 +9,6 @@ breach and concerns the same server and topic. The arrival of the second vote is
 leads to the consequence. Heartbeats that change nothing weigh 0, and count as routine.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from model_check.explain.causality import (

@@ -4,8 +4,6 @@
 keeps a long list of rules short by counting them per topic, as in "9 rules on votes (6), acks (3)".
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 

@@ -4,8 +4,6 @@ Such rules (on pre-votes, check-quorum, leadership transfer and the like) protec
 output marks a finding on them as minor, and quotes these texts so that the user can judge it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 
 _DISRUPTION = "needless elections depose a working leader"

@@ -8,8 +8,6 @@ An example is ``servers=5&window=2&run=timeout-1.deliver-1.deliver-5&at=2``. The
 names of the options of ``raft-ref check``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any, NamedTuple

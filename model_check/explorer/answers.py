@@ -15,8 +15,6 @@ A request is an address, and any of these, in this order:
 ===============  ================================================================
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from functools import cache

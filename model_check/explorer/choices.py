@@ -9,8 +9,6 @@ server's state without advancing the run. Comparing the states before and after 
 words, such as "votes for S2", and `reasons` explains a refusal.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from typing import Any

@@ -8,8 +8,6 @@ it. So each delivery takes the message that the core has sent instead. An action
 is no such message, or if its event is impossible for the core.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import NamedTuple

@@ -5,8 +5,6 @@ Each usually opens with a stored run to a violation of safety. But some changes 
 cost only liveness, which no finite run can show. Those get a text instead.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from model_check.explorer.address import RunAddress

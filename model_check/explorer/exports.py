@@ -7,8 +7,6 @@ A *scripted test* is a schedule that asserts the states at the position. After a
 asserts none, and so fails only until the bug is fixed.
 """
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace

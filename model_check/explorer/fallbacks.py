@@ -9,8 +9,6 @@ again with fallbacks added, and keeps those under which the violation is gone. I
 the profile no longer changes.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import lru_cache, partial
 

@@ -8,8 +8,6 @@ follower of a newer term. So a rejection that deposes a leader, or repairs a log
 A request that a rule makes its receiver refuse is shown, too: the refusal is what Raft is about.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import dataclass
 

@@ -5,8 +5,6 @@ changes. `reason_of_members` gives the sentence that the page shows when a serve
 or holds back because of its configuration, with the rule that demands it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from model_check.explorer.reasons import RefusalReason

@@ -13,11 +13,9 @@ An adapter's own event is the rest of its line in a schedule, with ``_`` and two
 for each byte that is no letter or digit: ``custom-1-Status_202``.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 from urllib.parse import unquote
 
 from model_check.raft.custom_events import as_custom
@@ -72,7 +70,7 @@ class Move(NamedTuple):
         return f"{self.word}-{self.number}{command}{f'~{self.choice}' if self.choice else ''}"
 
 
-Moves: TypeAlias = tuple[Move, ...]
+type Moves = tuple[Move, ...]
 
 _MOVE = re.compile(r"([a-z-]+)-(\d{1,9})(?:-(\w{1,40}))?(?:~(\d{1,9}))?", re.ASCII)
 _CUSTOM = re.compile(r"custom-(\d{1,9})-(\w{1,500})", re.ASCII)

@@ -11,11 +11,9 @@ that from both sides: `can_lose` finds such an election, and `keeps` finds serve
 prevent it. Rarely, neither succeeds, and the outlook then says that it is incomplete.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 from math import inf
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from model_check.explorer.run import LivePosition
 from raft_ref import AppendEntries, Candidate, Leader, NodeId, RequestVote, RequestVoteReply
@@ -23,9 +21,9 @@ from raft_ref.election import is_up_to_date
 from raft_ref.extensions.membership import may_lead
 from raft_ref.members import members
 
-_Terms: TypeAlias = tuple[int, ...]
+type _Terms = tuple[int, ...]
 """A log, as the terms of its entries. It also stands for its last entry (Log Matching)."""
-_Rank: TypeAlias = tuple[int, float]
+type _Rank = tuple[int, float]
 """The last term and the length of a log. The higher rank is the more up-to-date."""
 
 

@@ -9,11 +9,9 @@ and marks how it differs from another, ``compared``: the previous one, unless th
 The templates call its methods for the servers' buttons, the list of actions and the drawings.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Literal, NamedTuple, TypeVar
+from typing import Literal, NamedTuple
 
 from model_check.explorer.address import VIEWS, RunAddress, branch_tree
 from model_check.explorer.choices import Choice, events_at
@@ -38,8 +36,6 @@ from model_check.stepped.state_changes import changes
 from raft_ref import NodeId
 from spec.observation.evidence import NO_EVIDENCE, VARIABLES
 from spec.properties import properties_of
-
-_Drawing = TypeVar("_Drawing")
 
 LISTED = 10
 DRAWN = 24
@@ -199,7 +195,7 @@ class RunPage:
         """The last actions up to the position."""
         return self._drawn(timeline, IN_TIMELINE)
 
-    def _drawn(self, layout: Callable[..., _Drawing], most: int) -> _Drawing:
+    def _drawn[Drawing](self, layout: Callable[..., Drawing], most: int) -> Drawing:
         drawn = self.positions[max(self.at - most, 0) : self.at + 1]
         alarms = {each.number: tuple(alarm.effect for alarm in each.alarms) for each in drawn}
         headings = self.trace.headings if self.trace else {}

@@ -7,8 +7,6 @@ Each reason names the rule of Raft behind it. It is read off the server's state,
 mutant, too; if a mutant refuses for a reason of its own, there is none here.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from dataclasses import dataclass
 

@@ -11,8 +11,6 @@ when it is shown. A finding that was made in a trace is kept as that trace.
 ``python -m tests.regenerate findings`` writes the recordings in ``findings/``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from functools import cache

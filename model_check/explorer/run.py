@@ -11,12 +11,10 @@ A position never changes, and `after` is cached. So a page costs one new step, h
 is, and branches share their beginning.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 from functools import lru_cache
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple
 
 from model_check.explorer.moves import FATES, AddressError, Move, Moves, move_of
 from model_check.explorer.subjects import AnySystem, ExploredSubject
@@ -35,10 +33,10 @@ from raft_ref import NodeId, NodeState
 from spec.monitor.run import MonitoredStep, RunMonitor
 from spec.rules import RULES_BY_ID
 
-SubjectAction: TypeAlias = Action[Any, Any]
-SubjectMoment: TypeAlias = Moment[Any, Any, Any, Any]
-SubjectOutcome: TypeAlias = Outcome[Any, Any, Any]
-SubjectState: TypeAlias = State[Any, Any, Memory]
+type SubjectAction = Action[Any, Any]
+type SubjectMoment = Moment[Any, Any, Any, Any]
+type SubjectOutcome = Outcome[Any, Any, Any]
+type SubjectState = State[Any, Any, Memory]
 
 
 class SentRecord(NamedTuple):

@@ -9,8 +9,6 @@ plays it once, without checks, and keeps the actions that were taken. `on_core` 
 same through the core's own adapter, and converts the messages back into the core's.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import replace

@@ -13,8 +13,6 @@ and events that they need. It does not take more terms, since each multiplies th
 says how many are needed.
 """
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from typing import NamedTuple

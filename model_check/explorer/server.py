@@ -6,8 +6,6 @@ It listens on the loopback interface alone, and every path begins with a secret,
 web page that the reader has open can ask it for anything.
 """
 
-from __future__ import annotations
-
 import secrets
 import socket
 from collections.abc import Callable

@@ -6,8 +6,6 @@ that message, say this. The story runs the real Raft as it goes, and records the
 captions and exercises. `scenarios` has the scenarios.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 

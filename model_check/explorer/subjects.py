@@ -9,12 +9,10 @@ another Raft, live behind an adapter (`adapter_subject`) or played from a record
 `ExploredSubject`, so that the other modules step all of them in the same way.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, replace
 from functools import lru_cache
-from typing import Any, Literal, TypeAlias
+from typing import Any, Literal
 
 from model_check.encoding.decoding import AdapterProtocolError
 from model_check.explorer.address import UNBOUNDED
@@ -40,9 +38,9 @@ from spec.most_general.server import GUARDS
 from spec.properties import properties_of
 from spec.property_forms import Property
 
-AnySystem: TypeAlias = System[Any, Any, Any, Any, Any, Memory]
+type AnySystem = System[Any, Any, Any, Any, Any, Memory]
 """Servers whose states are `NodeState`s. Their events and messages are ours, or an adapter's."""
-ServersKind: TypeAlias = Literal["core", "mutant", "rules", "adapter", "recording"]
+type ServersKind = Literal["core", "mutant", "rules", "adapter", "recording"]
 """``rules`` stands for the most general servers of `subject_without`."""
 
 

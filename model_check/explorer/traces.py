@@ -7,8 +7,6 @@ Each field of a server is as the trace last showed it. The verdict is that of ``
 which knows what a trace may leave out; nothing is judged from the states that are shown.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from dataclasses import dataclass, replace

@@ -6,8 +6,6 @@ a server that asks for votes in term 3 is shown as a candidate of term 3. Logs a
 verdict is that of ``raft-ref wire``; each finding is marked at the action that holds its line.
 """
 
-from __future__ import annotations
-
 import json
 from bisect import bisect_left
 from collections.abc import Iterator

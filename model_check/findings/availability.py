@@ -4,8 +4,6 @@ Plain Raft may stall while a link stays cut, a disk hangs or a clock runs fast, 
 of the servers is healthy and connected. A limit is reported with its run, and fails no check.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from msgspec import Struct

@@ -3,20 +3,18 @@
 A violation that the base shows too is *old*, and does not fail a check with ``--against``.
 """
 
-from __future__ import annotations
-
 from collections import Counter
-from typing import Any, Literal, Protocol, Self, TypeAlias
+from typing import Any, Literal, Protocol, Self
 
 from model_check.findings.signature import Signature
 from model_check.findings.stall import Stall
 
-OldEvidence: TypeAlias = Literal["same run", "same inputs", "similar run", "presumed"]
+type OldEvidence = Literal["same run", "same inputs", "similar run", "presumed"]
 """Why a violation is old. `same run`: the base shows it when it takes the run. `same inputs`: its
 server shows it when it gets the same events and messages. `similar run`: the base shows it in
 another run, such as one with other timing. `presumed`: it only resembles an old violation."""
 
-OldViolations: TypeAlias = Counter[tuple[Signature, OldEvidence]]
+type OldViolations = Counter[tuple[Signature, OldEvidence]]
 """The numbers of old violations, by their `kind_of` and the evidence."""
 
 

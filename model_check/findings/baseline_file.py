@@ -4,8 +4,6 @@
 only appends text. It writes a copy first and then renames the copy, so a failure loses nothing.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

@@ -5,8 +5,6 @@ is broken by a stable *key*. When `model_check.findings.baseline_file` reads an 
 this module finds the key for its text.
 """
 
-from __future__ import annotations
-
 import re
 import tomllib
 from collections.abc import Iterable

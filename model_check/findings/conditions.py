@@ -12,8 +12,6 @@ chance, so there are three filters:
 A *baseline*, the user's file of accepted findings, stores the names below, so they never change.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field

@@ -13,11 +13,9 @@ A broken *promise*, a guarantee in a library's documentation, violates one of th
 its consequence: `SAFETY_PROMISE`, `PROGRESS_PROMISE` or `MINOR_PROMISE`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
-from typing import Literal, TypeAlias, get_args
+from typing import Literal, get_args
 
 from model_check.findings.promises import MINOR_PROMISE, PROGRESS_PROMISE, SAFETY_PROMISE
 from model_check.findings.stall import PROGRESS
@@ -25,12 +23,12 @@ from model_check.findings.visibility import UNSEEN_REASONS
 from model_check.kernel.monitor import TOTALITY
 from spec.rules import RULES_BY_ID
 
-ConsequenceKind: TypeAlias = Literal["safety", "failure", "progress", "unknown", "none"]
+ConsequenceKind = Literal["safety", "failure", "progress", "unknown", "none"]
 """The kind of a cause's worst consequence. `safety`: a property is violated. `failure`: a server
 fails on a step. `progress`: the cluster does not recover. `unknown`: the search for a consequence
 was not completed. `none`: the search was completed, and found nothing."""
 CONSEQUENCE_KINDS: tuple[ConsequenceKind, ...] = get_args(ConsequenceKind)
-FailOn: TypeAlias = Literal["safety", "failure", "progress", "any"]
+FailOn = Literal["safety", "failure", "progress", "any"]
 """The mildest kind of consequence that makes a command fail."""
 
 CLIENT_ANSWERS = "ClientAnswers"

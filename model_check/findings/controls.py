@@ -6,8 +6,6 @@ damage is the environment's doing, so it is never reported as a finding. Each ki
 the controls in its own way; their names, and what they mean for the verdict, are declared here.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass
 from enum import Enum

@@ -6,8 +6,6 @@ the phrases below. Each phrase has a fixed key, so rewording a phrase does not i
 file of accepted findings.
 """
 
-from __future__ import annotations
-
 import re
 
 NO_ANSWER = "no answer in"

@@ -19,24 +19,18 @@ Later steps add to each group its consequence, its known bugs and its location. 
 check then shows it as one cause.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
 from functools import reduce
-from typing import Generic, TypeAlias, TypeVar, cast
+from typing import cast
 
 from model_check.findings.consequence import Consequence
 from model_check.findings.known import KnownMatch
 from model_check.findings.location import CauseLocation
 
-ViolationT = TypeVar("ViolationT")
-"""A violation with its run, in the form that its check keeps."""
-_OtherT = TypeVar("_OtherT")
-
 
 @dataclass(frozen=True, kw_only=True)
-class ViolationGroup(Generic[ViolationT]):
+class ViolationGroup[ViolationT]:
     """The violations that one presumed bug explains, and all that is known of that bug."""
 
     findings: tuple[ViolationT, ...]
@@ -69,9 +63,9 @@ class ViolationGroup(Generic[ViolationT]):
         """Whether it fails the check. Only ``--fail-on`` tolerates a cause, by its consequences."""
         return self.consequence is None or self.consequence.fails
 
-    def with_findings(self, findings: Iterable[_OtherT]) -> ViolationGroup[_OtherT]:
+    def with_findings[OtherT](self, findings: Iterable[OtherT]) -> ViolationGroup[OtherT]:
         """Return the same cause with evidence of another type."""
-        return replace(cast("ViolationGroup[_OtherT]", self), findings=tuple(findings))
+        return replace(cast("ViolationGroup[OtherT]", self), findings=tuple(findings))
 
     def merged(self, other: ViolationGroup[ViolationT]) -> ViolationGroup[ViolationT]:
         """Return this group with the violations, blames and consequences of ``other``, too."""
@@ -86,7 +80,7 @@ class ViolationGroup(Generic[ViolationT]):
         )
 
 
-SameBug: TypeAlias = Callable[
+type SameBug[ViolationT] = Callable[
     [ViolationGroup[ViolationT], Sequence[ViolationGroup[ViolationT]]],
     Sequence[ViolationGroup[ViolationT]],
 ]
@@ -97,7 +91,7 @@ evidence returns at most one.
 """
 
 
-def grouped(
+def grouped[ViolationT](
     new_groups: Iterable[ViolationGroup[ViolationT]],
     same_bug: SameBug[ViolationT],
     known_groups: Iterable[ViolationGroup[ViolationT]] = (),
@@ -120,14 +114,14 @@ def grouped(
     return groups
 
 
-def sharing_blame(
+def sharing_blame[ViolationT](
     new: ViolationGroup[ViolationT], groups: Sequence[ViolationGroup[ViolationT]]
 ) -> list[ViolationGroup[ViolationT]]:
     """Return the ``groups`` that are blamed on a name on which ``new`` is, too."""
     return [group for group in groups if not {*group.blamed_on}.isdisjoint(new.blamed_on)]
 
 
-def numbered(
+def numbered[ViolationT](
     causes: Iterable[ViolationGroup[ViolationT]],
 ) -> tuple[ViolationGroup[ViolationT], ...]:
     """Return ``causes``, numbered in their order."""

@@ -5,13 +5,11 @@ A shipped library, or a user's project, may list the bugs of its releases by nam
 The answer names the matches, and puts the causes without any first.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Literal, TypeAlias
+from typing import Literal
 
-KnownKind: TypeAlias = Literal[
+type KnownKind = Literal[
     "bug", "documented behaviour", "duty of the application", "harmless deviation"
 ]
 

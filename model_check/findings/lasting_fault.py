@@ -5,18 +5,16 @@ progress. To test availability, one fault may stay, and the healthy majority sho
 same. `LastingFault` describes that fault in searches, saved runs and reports.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import combinations, permutations
-from typing import Literal, TypeAlias, get_args
+from typing import Literal, get_args
 
 from msgspec import Struct
 
 from raft_ref import NodeId
 from spec.describe import servers_text
 
-ServerFault: TypeAlias = Literal["hung-disk", "failing-disk", "fast-clock", "slow-clock"]
+ServerFault = Literal["hung-disk", "failing-disk", "fast-clock", "slow-clock"]
 FAULT_KINDS: tuple[str, ...] = ("two-way-cut", "one-way-cut", *get_args(ServerFault))
 SURVIVES = "raft.survives."
 """The prefix of a promise of progress under a lasting fault, as in ``raft.survives.hung-disk``."""

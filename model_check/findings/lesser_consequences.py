@@ -7,8 +7,6 @@ goes through the run's steps again; `visibility` has those for properties of one
 `Stall`, a lack of progress, is named by the goal that the cluster has missed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
 from typing import NamedTuple, cast

@@ -4,8 +4,6 @@ The *target* is the Raft under test, and a *cause* is one presumed bug. `model_c
 the places. The docstrings of the structs become descriptions in the JSON schemas.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 from typing import NamedTuple

@@ -9,8 +9,6 @@ signature, and an ``accepts`` method says whether the run may go on. The monitor
 explain it. For example, two leaders are accepted after an accepted double vote.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from model_check.findings.base import BaseOfRun

@@ -10,8 +10,6 @@ promise's name.
 ('MinorPromise: window', 'MinorPromise: window')
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import Literal, NamedTuple

@@ -14,8 +14,6 @@ entry hides. That is not true of the loss of unsynced data, so an experiment mus
 entry: see `model_check.world.accepted_losses`.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from model_check.findings.conditions import LOST_WRITE

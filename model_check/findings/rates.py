@@ -5,8 +5,6 @@ a baseline's entry accepts its finding only in a share of the runs. This needs i
 a Raft with threads has: the number of runs with a finding is then binomial.
 """
 
-from __future__ import annotations
-
 from math import log
 
 _MARGIN = 3

@@ -5,8 +5,6 @@ that runs that library's cluster. A user's *baseline*, the file of accepted find
 these keys. Each still accepts the findings that now report the same behaviour.
 """
 
-from __future__ import annotations
-
 _SUCCESSORS = {
     "asks-before-term-stored": ["VOTE-REQUEST-TRUTHFUL/request-vote-term"],
     "non-voter-stands": ["CAMPAIGN-MEMBER"],

@@ -5,8 +5,6 @@ the settings that this run does not need. The bug itself may need even fewer: an
 it with more settings at their defaults.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
 

@@ -5,8 +5,6 @@ cluster recovers once faults have ended. `PROGRESS_PROMISE` is a library's docum
 a call ends.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 
 from model_check.findings.consequence import SAFETY_VIOLATIONS, risks_no_data

@@ -13,13 +13,11 @@ and then the fields of the step. The `unusual` conditions are those that few bug
 `essential` conditions are those that tell bugs apart.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass, field, replace
 from itertools import chain, product
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from model_check.findings.conditions import (
     CHANGE,
@@ -251,7 +249,7 @@ class Signature:
         return f"{self.violates} ({words})" if words else self.violates
 
 
-Baseline: TypeAlias = tuple[Signature, ...]
+type Baseline = tuple[Signature, ...]
 """The signatures of the accepted findings. Other code refers to an entry by its index."""
 
 

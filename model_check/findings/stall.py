@@ -6,10 +6,8 @@ has missed, and the *symptom*, the way in which it is stuck. Reports, saved runs
 of accepted findings (the *baseline*) store these names.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
-from typing import Literal, NamedTuple, TypeAlias
+from typing import Literal, NamedTuple
 
 from model_check.findings.lasting_fault import LastingFault
 from model_check.findings.promises import LibraryPromise
@@ -26,7 +24,7 @@ STATEMENT = (
 )
 """The statement of that property, as users see it."""
 
-GoalKey: TypeAlias = Literal[
+type GoalKey = Literal[
     "no-leader",
     "command-refused",
     "transfer-pending",
@@ -63,7 +61,7 @@ the candidate."""
 NO_HEARTBEATS = "no-heartbeats"
 """The symptom of leaders that send nothing when their heartbeats are due."""
 
-HealingWorkload: TypeAlias = Literal["none", "command", "change", "transfer", "wait", "all"]
+HealingWorkload = Literal["none", "command", "change", "transfer", "wait", "all"]
 """The requests of a healing phase to a cluster that has caught up; see
 `model_check.simulator.healing.goals`."""
 

@@ -6,8 +6,6 @@ property. It returns why the run shows no consequence, or None if the server has
 in its messages.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 
 from raft_ref import (

@@ -7,8 +7,6 @@ of budget (`UndecidedHistory`), or shows that there is none (`RefutedLines`). Th
 next but got the wrong answer. A finding shows the end of that order and the first wrong answer.
 """
 
-from __future__ import annotations
-
 import os
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence

@@ -5,8 +5,6 @@ operations that explains every answer. The report has these orders, or else the 
 longest order that was found, and why no operation can follow it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Annotated, Any, Literal
 

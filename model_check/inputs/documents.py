@@ -6,8 +6,6 @@ All functions raise `InputError` if the file has another format or exceeds a lim
 it cannot be read.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from model_check.inputs.sources import InputFile

@@ -20,13 +20,10 @@ These names are recognised, oldest first:
 The older files may be in a subdirectory named ``old``, ``archive``, ``rotated`` or ``backup``.
 """
 
-from __future__ import annotations
-
 import re
 from collections import deque
 from collections.abc import Callable, Container, Iterable, Iterator, Sequence
 from pathlib import Path
-from typing import TypeAlias
 
 from model_check.inputs.sources import COMPRESSED_SUFFIXES
 from raft_ref.support.errors import InputError
@@ -48,7 +45,7 @@ _WITHIN = re.compile(rf"{_MARK}(?P<suffix>\.[A-Za-z]+)")
 _ARCHIVE = re.compile(r"old|archives?|archived|rotated|backups?")
 """The names of directories to which the older parts of a log are moved."""
 _COPY_SECONDS = 60
-_Order: TypeAlias = tuple[int, list[tuple[int, str]]]
+type _Order = tuple[int, list[tuple[int, str]]]
 
 
 def files_in(paths: Iterable[Path]) -> list[Path]:

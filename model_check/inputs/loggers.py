@@ -5,8 +5,6 @@ readers of those formats use this module to ignore the additions, and to compare
 they are spelt.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from functools import lru_cache

@@ -12,21 +12,17 @@ A line without a record is skipped and counted, unless it looks like a damaged o
 error, since a verdict that ignores the line could be wrong.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
-from typing import Any, Generic, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from model_check.inputs.loggers import binary_journal_message, is_logger_field, without_colours
 from model_check.inputs.sources import InputFile
 from model_check.inputs.syntax import PARSER, NotJson, parse_at
 from raft_ref.support.errors import TOO_DEEP
 from raft_ref.support.limits import MAX_NESTING, is_too_deep
-
-T = TypeVar("T")
 
 _MAKE_WHOLE = (
     "complete it, or remove it. Join indented JSON with jq -c . (an array with jq -c '.[]'), and "
@@ -46,7 +42,7 @@ _MOST_QUOTINGS = 4
 
 
 @dataclass(frozen=True, slots=True)
-class RecordFormat(Generic[T]):
+class RecordFormat[T]:
     """How the records of a format are known."""
 
     decode: Callable[[bytes], T]
@@ -92,7 +88,7 @@ class Skipped:
     """The line in whose middle the file ends, after its number."""
 
 
-def records(
+def records[T](
     source: InputFile, form: RecordFormat[T], skipped: Skipped
 ) -> Iterator[tuple[int, T | Loose]]:
     """The records of a file, each after the number of its line; ``skipped`` gets the other lines.
@@ -106,7 +102,7 @@ def records(
     for number, line in source.lines():
         try:
             record = decode(line if line[0] == _BRACE else _after_prefix(line))
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             pass
         else:
             if len(line) <= shallow or not is_too_deep(line, form.nesting):
@@ -233,7 +229,7 @@ def _why_no_record(text: str, start: int) -> NotJson:
 def _is_strange(text: str) -> bool:
     try:
         value = json.loads(text.strip(_PUNCTUATION))
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return False
     return isinstance(value, dict) and not any(map(is_logger_field, value))
 

@@ -4,8 +4,6 @@ The file must be UTF-8. It may be compressed with gzip, bzip2, xz or zstd, which
 its contents, so standard input may be compressed, too. Lines stay bytes, for the JSON decoder.
 """
 
-from __future__ import annotations
-
 import codecs
 from collections.abc import Iterator
 from functools import partial

@@ -5,8 +5,6 @@ then stand among other text. If it is really damaged, the user needs the place a
 which `NotJson` has.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from typing import Any

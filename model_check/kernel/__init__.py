@@ -48,6 +48,9 @@ For example, two nodes may enter a room, unless they have heard that the other o
 `engine.explorer.explore` does the same in compiled code. It is much faster on large state spaces,
 and can reduce them.
 
+The type parameters are those of `spec.property_forms`, and ``M`` for a message, ``Q`` for the
+messages that one node has in flight, and ``L`` for the number of a node with its local state.
+
 The modules, in the order in which to read them:
 
 - `node`, `actions`, `network`, `monitor`: the parts of a system;

@@ -3,31 +3,24 @@
 A run is a sequence of actions. Given a state, an action determines the next state.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable
 from dataclasses import dataclass
-from typing import Generic, TypeAlias, TypeVar
 
-from model_check.kernel.node import M
-from spec.property_forms import E, NodeNumber
-
-E_co = TypeVar("E_co", bound=Hashable, covariant=True)
-"""An event. An action of a system is also one of a system with further events."""
+from spec.property_forms import NodeNumber
 
 
 @dataclass(frozen=True)
-class Occur(Generic[E_co]):
+class Occur[E: Hashable]:
     """The environment causes an event at a node."""
 
     node: NodeNumber
-    event: E_co
+    event: E
     choice: int = 0
     """The index of the outcome in `Node.outcomes`."""
 
 
 @dataclass(frozen=True)
-class Deliver(Generic[M]):
+class Deliver[M: Hashable]:
     """The network delivers a message."""
 
     message: M
@@ -36,10 +29,10 @@ class Deliver(Generic[M]):
 
 
 @dataclass(frozen=True)
-class Lose(Generic[M]):
+class Lose[M: Hashable]:
     """The network loses a message."""
 
     message: M
 
 
-Action: TypeAlias = Occur[E] | Deliver[M] | Lose[M]
+type Action[E: Hashable, M: Hashable] = Occur[E] | Deliver[M] | Lose[M]

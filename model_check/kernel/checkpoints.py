@@ -10,8 +10,6 @@ partitions of a search could be saved by different processes. `model_check.kerne
 describes the contents of the logs.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import zlib
@@ -139,7 +137,7 @@ def read_manifest(directory: Path) -> Manifest:
             raise UntrustedCheckpoint(f"{path} is damaged: its checksum is wrong")
         logs = {name: Extent(*each) for name, each in content.pop("logs").items()}
         return Manifest(**content, logs=logs)
-    except (ValueError, KeyError, TypeError, AttributeError):
+    except ValueError, KeyError, TypeError, AttributeError:
         raise UntrustedCheckpoint(f"{path} is damaged: it does not describe a checkpoint") from None
 
 

@@ -58,15 +58,10 @@ refused with a `ContractError`, unless stated otherwise.
 - `Monitor.check_pair` may depend on the order of its arguments: it is called in both.
 """
 
-from __future__ import annotations
+from collections.abc import Hashable, Iterable, Sequence
 
-from collections.abc import Iterable, Sequence
-from typing import TypeVar
-
-from model_check.kernel.node import ExternalFailure, M, Node, Outcome
-from spec.property_forms import E, NodeNumber, O, S
-
-T = TypeVar("T")
+from model_check.kernel.node import ExternalFailure, Node, Outcome
+from spec.property_forms import NodeNumber
 
 REPEATED_CALLS = 256
 """The number of calls that an exploration repeats at most. It is enough to notice a node with
@@ -80,7 +75,7 @@ class ContractError(ValueError):
     """
 
 
-def attempt(
+def attempt[S: Hashable, E: Hashable, O: Hashable, M: Hashable](
     node: Node[S, E, O, M], number: NodeNumber, before: S, event: E
 ) -> tuple[Outcome[S, O, M], ...]:
     """The outcomes of an event, checked against the contracts.
@@ -100,7 +95,7 @@ def attempt(
         for outcome in outcomes:
             for message in outcome.messages:
                 _check_addresses(node, number, message)
-    except (ExternalFailure, ContractError):
+    except ExternalFailure, ContractError:
         raise
     except Exception as error:  # any exception is a finding about the node
         return (Outcome(before, failure=f"{type(error).__name__}: {error}"),)
@@ -112,7 +107,9 @@ def attempt(
     return outcomes
 
 
-def _check_addresses(node: Node[S, E, O, M], number: NodeNumber, message: M) -> None:
+def _check_addresses[S: Hashable, E: Hashable, O: Hashable, M: Hashable](
+    node: Node[S, E, O, M], number: NodeNumber, message: M
+) -> None:
     """Refuse a message in another node's name, or to a node that does not exist."""
     if node.sender(message) != number:
         raise ValueError(f"node {number} sent a message as node {node.sender(message)}: {message}")
@@ -140,7 +137,7 @@ def require_hashable(value: object, *where: object) -> int:
         ) from None
 
 
-def sample(items: Sequence[T], most: int) -> list[T]:
+def sample[T](items: Sequence[T], most: int) -> list[T]:
     """``most`` of ``items``, evenly spaced, or all if there are no more; the last one first.
 
     The order is reversed so that a function that depends on how often it was called does not return

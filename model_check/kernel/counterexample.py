@@ -4,27 +4,25 @@ An engine's result is never shown as it is. Its actions are taken again here, on
 node's own step function and the properties, without numbers, tables or caches.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Hashable, Iterable
 from copy import copy
 from dataclasses import dataclass
-from typing import Any, Generic
+from typing import Any
 
 from model_check.kernel.actions import Action, Deliver, Lose
 from model_check.kernel.contracts import attempt
 from model_check.kernel.explore import Exploration
 from model_check.kernel.monitor import Memory, Violation
-from model_check.kernel.network import Addressed, Messages, Once, Q, Replayable
-from model_check.kernel.node import M, Outcome
+from model_check.kernel.network import Addressed, Messages, Once, Replayable
+from model_check.kernel.node import Outcome
 from model_check.kernel.shortening import omitting, one_by_one, shorten
 from model_check.kernel.system import State, StepTarget, System
 from model_check.support.deadline import Deadline
-from spec.property_forms import E, H, NodeNumber, O, S
+from spec.property_forms import NodeNumber
 
 
 @dataclass(frozen=True)
-class Moment(Generic[S, E, O, M]):
+class Moment[S: Hashable, E: Hashable, O: Hashable, M: Hashable]:
     """One action of a run, and the local step that it caused. The loss of a message causes none."""
 
     action: Action[E, M]
@@ -34,7 +32,7 @@ class Moment(Generic[S, E, O, M]):
 
 
 @dataclass(frozen=True)
-class Replay(Generic[S, E, O, M]):
+class Replay[S: Hashable, E: Hashable, O: Hashable, M: Hashable]:
     """The result of taking the actions of a run."""
 
     initial: tuple[S, ...]
@@ -54,7 +52,9 @@ class Replay(Generic[S, E, O, M]):
         return tuple(states)
 
 
-def replay(system: System[S, E, O, M, Q, H], actions: Iterable[Action[E, M]]) -> Replay[S, E, O, M]:
+def replay[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hashable, H: Hashable](
+    system: System[S, E, O, M, Q, H], actions: Iterable[Action[E, M]]
+) -> Replay[S, E, O, M]:
     """Take ``actions`` from the initial state on.
 
     Ends early at a violation, or at an action that is not enabled.
@@ -76,12 +76,12 @@ def replay(system: System[S, E, O, M, Q, H], actions: Iterable[Action[E, M]]) ->
     return Replay(initial, tuple(moments), violation, None)
 
 
-class _Unsorted(Once[M]):
+class _Unsorted[M: Hashable](Once[M]):
     def send(self, in_flight: Messages[M], messages: tuple[Addressed[M], ...]) -> Messages[M]:
         return (*in_flight, *(message for _, message in messages))
 
 
-class _SetInFlight(Generic[S, E, O, M, H]):
+class _SetInFlight[S: Hashable, E: Hashable, O: Hashable, M: Hashable, H: Hashable]:
     """Replays actions with the messages in flight in a separate set. `State` keeps them sorted,
     which a replay does not need, and which takes minutes after a burst of messages."""
 
@@ -106,7 +106,7 @@ class _SetInFlight(Generic[S, E, O, M, H]):
         return self._system.take(State(nodes, tuple(offered), memory), action)
 
 
-def minimal_replay(
+def minimal_replay[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hashable, H: Hashable](
     system: System[S, E, O, M, Q, H],
     actions: Iterable[Action[E, M]],
     violated: str,
@@ -128,7 +128,7 @@ def minimal_replay(
     )
 
 
-def _moment(
+def _moment[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hashable, H: Hashable](
     system: System[S, E, O, M, Q, H], state: State[S, Q, H], action: Action[E, M]
 ) -> Moment[S, E, O, M]:
     step = system.step_of(state, action)
@@ -138,7 +138,7 @@ def _moment(
     return Moment(action, node, before, attempt(system.node, node, before, event)[action.choice])
 
 
-def replayed(
+def replayed[S: Hashable, E: Hashable, O: Hashable, M: Hashable](
     system: System[S, E, O, M, Hashable, Memory],
     found: Exploration[E, M],
     deadline: Deadline | None = None,

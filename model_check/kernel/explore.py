@@ -13,34 +13,28 @@ of expansion. Of all violations found on that level, the one of the lowest rank 
 that is only reached by steps that violate a property is not counted.
 """
 
-from __future__ import annotations
-
 import sys
 import time
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Collection, Hashable, Iterator
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import TYPE_CHECKING, Generic, Literal, TypeAlias, TypeVar
+from typing import TYPE_CHECKING, Literal
 
 from model_check.kernel.actions import Action
 from model_check.kernel.contracts import impure_system
 from model_check.kernel.monitor import Violation
-from model_check.kernel.network import Q
-from model_check.kernel.node import M
 from model_check.kernel.system import State, System
 from model_check.support.deadline import COMPILING as COMPILING
 from model_check.support.deadline import RESUMING as RESUMING
 from model_check.support.deadline import Deadline, interrupts_deferred
 from model_check.support.garbage import without_garbage_collection
 from model_check.support.stop_reason import out_of_states
-from spec.property_forms import E, H, O, S
 
 if TYPE_CHECKING:
     from model_check.kernel.graph_search import GraphSearch
 
-T = TypeVar("T")
 
-Verdict: TypeAlias = Literal["holds", "violated", "inconclusive"]
+type Verdict = Literal["holds", "violated", "inconclusive"]
 
 
 class AsymmetryError(ValueError):
@@ -152,7 +146,7 @@ class Figures:
 
 
 @dataclass(slots=True, kw_only=True)
-class Exploration(Figures, Generic[E, M]):
+class Exploration[E: Hashable, M: Hashable](Figures):
     """The result of an exploration."""
 
     verdict: Verdict = "inconclusive"
@@ -163,7 +157,9 @@ class Exploration(Figures, Generic[E, M]):
     """The run to the violation."""
 
 
-Recorder: TypeAlias = Callable[["State[S, Q, H]", "Action[E, M]", "State[S, Q, H]"], None]
+type Recorder[S: Hashable, Q: Hashable, H: Hashable, E: Hashable, M: Hashable] = Callable[
+    [State[S, Q, H], Action[E, M], State[S, Q, H]], None
+]
 """Called for every transition: state, action, next state."""
 
 
@@ -177,7 +173,7 @@ def ignore(_: object) -> None:
     """The progress callback that does nothing."""
 
 
-def explore(
+def explore[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hashable, H: Hashable](
     system: System[S, E, O, M, Q, H],
     budget: Budget = UNLIMITED,
     *,
@@ -228,7 +224,7 @@ def explore(
     return found
 
 
-class _Tally(Generic[S, E, O, M, Q, H]):
+class _Tally[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hashable, H: Hashable]:
     """Keeps the figures of ``search`` in `found`, and sets ``stopped_by`` at a limit of size."""
 
     def __init__(self, search: GraphSearch[S, E, O, M, Q, H], budget: Budget, started: float):
@@ -285,14 +281,14 @@ class _Tally(Generic[S, E, O, M, Q, H]):
         return found
 
 
-def verdict(found: Exploration[E, M]) -> Verdict:
+def verdict[E: Hashable, M: Hashable](found: Exploration[E, M]) -> Verdict:
     """The verdict of an exploration that has ended."""
     if found.violation is not None:
         return "violated"
     return "holds" if found.stopped_by is None else "inconclusive"
 
 
-def require_first(candidates: Iterator[T], state: object) -> T:
+def require_first[T](candidates: Iterator[T], state: object) -> T:
     """The first of ``candidates``: the transitions from ``state`` that lead where one led before.
 
     Raises:

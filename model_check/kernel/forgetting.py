@@ -12,23 +12,18 @@ At the end of the search, the same is done in every state that the receiver reac
 induction on the length of a run, no run of the full system leaves these states.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Collection, Hashable, Mapping
 from dataclasses import dataclass
-from typing import Any, Generic, Literal, TypeAlias, TypeVar
+from typing import Any, Literal
 
 from model_check.kernel.explore import UnsoundReductionError
 from model_check.kernel.interning import Memo
-from model_check.kernel.node import Equivalence, M
+from model_check.kernel.node import Equivalence
 from model_check.kernel.system import System
-from spec.property_forms import NodeNumber, S
+from spec.property_forms import NodeNumber
 
-L = TypeVar("L", bound=Hashable)
-"""A node and its local state, as an engine numbers them."""
-
-Claim: TypeAlias = Literal["dead"] | Equivalence | None
+type Claim = Literal["dead"] | Equivalence | None
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,7 +48,7 @@ class RefutedClaimError(UnsoundReductionError):
         return self.text
 
 
-class Forgetting(ABC, Generic[L, S, M]):
+class Forgetting[L: Hashable, S: Hashable, M: Hashable](ABC):
     """Decides which messages are dropped. Each engine supplies its numbered values and steps."""
 
     def __init__(self, system: System[S, Any, Any, M, Any, Any], policy: DropPolicy) -> None:

@@ -11,23 +11,17 @@ runs empty without a violation, the graph has every reachable state, and the pro
 `model_check.kernel.explore` adds budgets and figures. `model_check.state_graph` returns the graph.
 """
 
-from __future__ import annotations
-
 from collections import deque
-from collections.abc import Iterator
-from typing import Generic
+from collections.abc import Hashable, Iterator
 
 import networkx as nx
 
 from model_check.kernel.actions import Action
 from model_check.kernel.monitor import Violation
-from model_check.kernel.network import Q
-from model_check.kernel.node import M
 from model_check.kernel.system import State, Successor, System
-from spec.property_forms import E, H, O, S
 
 
-class GraphSearch(Generic[S, E, O, M, Q, H]):
+class GraphSearch[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hashable, H: Hashable]:
     """A search of ``system``, which advances as the caller iterates over `transitions`."""
 
     def __init__(self, system: System[S, E, O, M, Q, H]) -> None:

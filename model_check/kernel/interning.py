@@ -7,29 +7,23 @@ filled on demand. `InternedSystem` has the same runs as the system it wraps; eng
 treat it differently.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Hashable, Iterable, Iterator
 from functools import lru_cache
-from typing import Generic, TypeVar, cast
+from typing import cast
 
 from model_check.kernel.actions import Action, Deliver, Lose, Occur
 from model_check.kernel.contracts import REPEATED_CALLS, attempt, impure_step, sample
 from model_check.kernel.monitor import Monitor, Observation, Violation
-from model_check.kernel.network import Addressed, Network, Q
-from model_check.kernel.node import M, Node, Outcome
+from model_check.kernel.network import Addressed, Network
+from model_check.kernel.node import Node, Outcome
 from model_check.kernel.system import LocalStep, State, System
-from spec.property_forms import E, H, NodeNumber, O, Renaming, S
-
-T = TypeVar("T")
-
-K = TypeVar("K", bound=Hashable)
+from spec.property_forms import NodeNumber, Renaming
 
 NETWORK_CACHE = 1 << 18
 """The number of results that are kept of each function of a network."""
 
 
-class Numbering(Generic[T]):
+class Numbering[T]:
     """Numbers values from 0, in the order in which they are first passed to `number`."""
 
     def __init__(self) -> None:
@@ -50,7 +44,7 @@ class Numbering(Generic[T]):
         return len(self._values)
 
 
-class Memo(dict[K, T]):
+class Memo[K: Hashable, T](dict[K, T]):
     """The results of a pure function, each computed when it is first looked up."""
 
     def __init__(self, function: Callable[[K], T]) -> None:
@@ -62,7 +56,7 @@ class Memo(dict[K, T]):
         return value
 
 
-class InternedNode(Node[int, int, int, int], Generic[S, E, O, M]):
+class InternedNode[S: Hashable, E: Hashable, O: Hashable, M: Hashable](Node[int, int, int, int]):
     """A `Node` over the numbers of another's states, events and messages."""
 
     def __init__(self, node: Node[S, E, O, M]) -> None:
@@ -156,7 +150,7 @@ class InternedNode(Node[int, int, int, int], Generic[S, E, O, M]):
         return self.node.is_restart(self.event_numbers[event])
 
 
-class InternedNetwork(Network[int, int], Generic[Q]):
+class InternedNetwork[Q: Hashable](Network[int, int]):
     """A `Network` over the numbers of another's contents.
 
     There may be nearly as many contents as states, so only the latest results are kept.
@@ -211,7 +205,9 @@ class InternedNetwork(Network[int, int], Generic[Q]):
         )
 
 
-class InternedMonitor(Monitor[int, int, int, int, int], Generic[S, E, O, M, H]):
+class InternedMonitor[S: Hashable, E: Hashable, O: Hashable, M: Hashable, H: Hashable](
+    Monitor[int, int, int, int, int]
+):
     """A `Monitor` over the numbers of another's memories, facts and views of states."""
 
     def __init__(self, monitor: Monitor[S, E, O, M, H], node: InternedNode[S, E, O, M]) -> None:
@@ -302,10 +298,12 @@ class InternedMonitor(Monitor[int, int, int, int, int], Generic[S, E, O, M, H]):
         return self._monitor.check_pair(node, self._views[view], other, self._views[other_view])
 
 
-class InternedSystem(System[int, int, int, int, int, int], Generic[S, E, O, M]):
+class InternedSystem[S: Hashable, E: Hashable, O: Hashable, M: Hashable](
+    System[int, int, int, int, int, int]
+):
     """A system over the numbers of another's values, to which its actions and states translate."""
 
-    def __init__(self, system: System[S, E, O, M, Q, H]) -> None:
+    def __init__[Q: Hashable, H: Hashable](self, system: System[S, E, O, M, Q, H]) -> None:
         system.check_initial()
         node = InternedNode(system.node)
         # A network never inspects a message, so it can carry numbers instead.

@@ -6,13 +6,11 @@ the state space, such as symmetry. Its fields are also options of ``raft-ref che
 `explore_system` runs that engine.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import partial
-from typing import TYPE_CHECKING, Literal, Protocol, TypeAlias, cast, get_args
+from typing import TYPE_CHECKING, Literal, Protocol, cast, get_args
 
 from model_check.kernel.actions import Action
 from model_check.kernel.checkpoints import CheckpointError, Checkpoints, read_manifest
@@ -20,19 +18,17 @@ from model_check.kernel.explore import Beam, Budget, Exploration, Figures, explo
 from model_check.kernel.forgetting import DropPolicy, RefutedClaimError
 from model_check.kernel.interning import InternedSystem
 from model_check.kernel.monitor import Memory
-from model_check.kernel.network import Q
-from model_check.kernel.node import M, Node, T
+from model_check.kernel.node import Node
 from model_check.kernel.option import option
 from model_check.kernel.reductions import ReducedSystem
 from model_check.kernel.symbolic.control import MOST_SYMBOLIC_NODES
 from model_check.kernel.system import System
 from model_check.support.deadline import interrupts_deferred
-from spec.property_forms import E, H, O, S
 
 if TYPE_CHECKING:
     from model_check.kernel.engine.search import EngineOptions
 
-EngineName: TypeAlias = Literal["compiled", "reference", "symbolic", "ray"]
+EngineName = Literal["compiled", "reference", "symbolic", "ray"]
 
 
 ENGINE_NAMES: tuple[EngineName, ...] = get_args(EngineName)
@@ -119,7 +115,7 @@ class Means:
 FASTEST = Means()
 
 
-def explore_system(
+def explore_system[S: Hashable, E: Hashable, O: Hashable, M: Hashable](
     system: System[S, E, O, M, Hashable, Memory],
     budget: Budget,
     means: Means,
@@ -138,7 +134,7 @@ def explore_system(
         return Exploration(stopped_by=deadline.interrupted(interrupt))
 
 
-def _explore_system(
+def _explore_system[S: Hashable, E: Hashable, O: Hashable, M: Hashable](
     system: System[S, E, O, M, Hashable, Memory],
     budget: Budget,
     means: Means,
@@ -154,7 +150,7 @@ def _explore_system(
     return found
 
 
-def with_true_claims(means: Means, search: Callable[[Means], T]) -> tuple[T, list[str]]:
+def with_true_claims[T](means: Means, search: Callable[[Means], T]) -> tuple[T, list[str]]:
     """The result of ``search`` by ``means``, and a note on each claim of the node that it refuted.
 
     A faulty node may react to a message that a correct node ignores. The search then begins again
@@ -174,7 +170,7 @@ def with_true_claims(means: Means, search: Callable[[Means], T]) -> tuple[T, lis
             means = replace(means, kept=(*means.kept, error.claim_name), checkpoints=anew)
 
 
-def reductions_for(
+def reductions_for[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hashable, H: Hashable](
     system: System[S, E, O, M, Q, H], budget: Budget, means: Means
 ) -> tuple[Means, str]:
     """``means`` with the reductions that suit ``system``, and their names."""
@@ -206,7 +202,7 @@ def reductions_for(
 class Engine(Protocol):
     """A way to explore any system."""
 
-    def __call__(
+    def __call__[S: Hashable, E: Hashable, O: Hashable, M: Hashable](
         self,
         system: System[S, E, O, M, Hashable, Memory],
         budget: Budget,
@@ -216,7 +212,9 @@ class Engine(Protocol):
         """Explore ``system``; the fields of ``means`` that are for other engines are ignored."""
 
 
-def reference_system(system: System[S, E, O, M, Q, H], means: Means) -> InternedSystem[S, E, O, M]:
+def reference_system[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hashable, H: Hashable](
+    system: System[S, E, O, M, Q, H], means: Means
+) -> InternedSystem[S, E, O, M]:
     """``system`` as the reference engine explores it: interned, and reduced as ``means`` says."""
     if (means.eager or means.forget) and system.network.is_monotonic:
         policy = DropPolicy(means.subsume, means.kept) if means.forget else None
@@ -224,7 +222,7 @@ def reference_system(system: System[S, E, O, M, Q, H], means: Means) -> Interned
     return InternedSystem(system)
 
 
-def _reference(
+def _reference[S: Hashable, E: Hashable, O: Hashable, M: Hashable](
     system: System[S, E, O, M, Hashable, Memory],
     budget: Budget,
     means: Means,
@@ -240,7 +238,7 @@ def _reference(
     return replace(translated, actions=actions, core_calls=interned.core_calls)
 
 
-def _symbolic(
+def _symbolic[S: Hashable, E: Hashable, O: Hashable, M: Hashable](
     system: System[S, E, O, M, Hashable, Memory],
     budget: Budget,
     means: Means,
@@ -251,7 +249,7 @@ def _symbolic(
     return search.explore(system, budget, on_progress=on_progress)
 
 
-def _compiled(
+def _compiled[S: Hashable, E: Hashable, O: Hashable, M: Hashable](
     system: System[S, E, O, M, Hashable, Memory],
     budget: Budget,
     means: Means,
@@ -263,7 +261,7 @@ def _compiled(
     return _with_options(partial(explorer.explore, system, budget, on_progress=on_progress), means)
 
 
-def _on_ray(
+def _on_ray[S: Hashable, E: Hashable, O: Hashable, M: Hashable](
     system: System[S, E, O, M, Hashable, Memory],
     budget: Budget,
     means: Means,
@@ -276,7 +274,7 @@ def _on_ray(
     return _with_options(run, means)
 
 
-def _with_options(
+def _with_options[E: Hashable, M: Hashable](
     run: Callable[[EngineOptions], Exploration[E, M]], means: Means
 ) -> Exploration[E, M]:
     """Call one of the `COMPILED_ENGINES` with its options."""

@@ -6,28 +6,22 @@ forms of `spec.property_forms`; there should be no need for another implementati
 The monitor's memory, which history properties need, is part of the global state.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Hashable, Iterable
 from dataclasses import dataclass, field
-from typing import Generic, NamedTuple, TypeAlias, cast
+from typing import NamedTuple, cast
 
-from model_check.kernel.node import M, Outcome
+from model_check.kernel.node import Outcome
 from spec.property_forms import (
     Assumption,
-    E,
     GlobalProperty,
-    H,
     HistoryProperty,
     Limit,
     Milestone,
     NodeNumber,
-    O,
     PairProperty,
     Property,
     Renaming,
-    S,
     Step,
     StepProperty,
 )
@@ -58,7 +52,7 @@ class Observation(NamedTuple):
     """The milestones that the step reaches."""
 
 
-class Monitor(ABC, Generic[S, E, O, M, H]):
+class Monitor[S: Hashable, E: Hashable, O: Hashable, M: Hashable, H: Hashable](ABC):
     """All properties and milestones of a system. All methods are pure functions."""
 
     @abstractmethod
@@ -121,12 +115,14 @@ class Monitor(ABC, Generic[S, E, O, M, H]):
         """``memory`` with all names in it replaced."""
 
 
-Memory: TypeAlias = tuple[Hashable, ...]
+Memory = tuple[Hashable, ...]
 """The memory of each history property, in their order; then the count of each limit, or None if it
 is exceeded."""
 
 
-class PropertyMonitor(Monitor[S, E, O, M, Memory]):
+class PropertyMonitor[S: Hashable, E: Hashable, O: Hashable, M: Hashable](
+    Monitor[S, E, O, M, Memory]
+):
     """Evaluates properties, milestones and limits.
 
     Of several violations, that of the property given first is reported, but `TOTALITY` precedes all

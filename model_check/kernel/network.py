@@ -13,32 +13,26 @@ that a message was sent before it arrives. So a property that holds over `Replay
 three. It also has the smallest state space, since its set of messages only grows.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from bisect import insort
 from collections.abc import Callable, Collection, Hashable, Iterable, Iterator
 from dataclasses import dataclass
-from typing import Generic, TypeAlias, TypeVar
 
 from model_check.kernel.actions import Deliver, Lose
 from model_check.kernel.contracts import ContractError
-from model_check.kernel.node import M
 from spec.property_forms import NodeNumber
 
-Q = TypeVar("Q", bound=Hashable)
-"""The messages that one node has in flight, in the representation of a network."""
-Addressed: TypeAlias = tuple[NodeNumber, M]
+type Addressed[M: Hashable] = tuple[NodeNumber, M]
 """A message with its receiver."""
 
-Messages: TypeAlias = tuple[M, ...]
+type Messages[M: Hashable] = tuple[M, ...]
 """A set of messages as a tuple ordered by `repr`: compact, and the same in every process."""
 
-Queues: TypeAlias = tuple[tuple[NodeNumber, tuple[M, ...]], ...]
+type Queues[M: Hashable] = tuple[tuple[NodeNumber, tuple[M, ...]], ...]
 """For each receiver that a sender has messages in flight to, in ascending order: their queue."""
 
 
-class Network(ABC, Generic[M, Q]):
+class Network[M: Hashable, Q: Hashable](ABC):
     """How messages are kept, delivered and lost. All methods are pure functions.
 
     Messages in flight belong to their sender: those of one node do not depend on those of others. A
@@ -103,7 +97,7 @@ class Network(ABC, Generic[M, Q]):
 
 
 @dataclass(frozen=True)
-class Replayable(Network[M, "Messages[M]"], Generic[M]):
+class Replayable[M: Hashable](Network[M, "Messages[M]"]):
     """A message may be delivered any number of times, in any order, or never.
 
     In flight is the set of all messages ever sent. Loss, duplication and reordering need no actions
@@ -153,7 +147,7 @@ class Replayable(Network[M, "Messages[M]"], Generic[M]):
 
 
 @dataclass(frozen=True)
-class Once(Replayable[M]):
+class Once[M: Hashable](Replayable[M]):
     """A message in flight is delivered at most once, in any order.
 
     In flight is a set: sending a message that is still in flight changes nothing.
@@ -174,7 +168,7 @@ class Once(Replayable[M]):
 
 
 @dataclass(frozen=True)
-class Fifo(Network[M, "Queues[M]"], Generic[M]):
+class Fifo[M: Hashable](Network[M, "Queues[M]"]):
     """Each ordered pair of nodes has a queue, as over TCP.
 
     A message that is sent while ``capacity`` messages wait on its link is lost. With ``loss``, the
@@ -236,7 +230,7 @@ class Fifo(Network[M, "Queues[M]"], Generic[M]):
             yield first, in_flight[:position] + queue + in_flight[position + 1 :]
 
 
-def _require_distinct_repr(messages: list[M], message: M) -> None:
+def _require_distinct_repr[M: Hashable](messages: list[M], message: M) -> None:
     """Refuse a second message with the same `repr`.
 
     The order of the two would depend on which was sent first, and equal sets would be different

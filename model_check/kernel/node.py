@@ -4,18 +4,12 @@
 `model_check.kernel.contracts`.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Hashable, Iterable
 from dataclasses import dataclass, field
-from typing import Generic, NamedTuple, TypeVar
+from typing import NamedTuple
 
-from spec.property_forms import E, NodeNumber, O, Renaming, S
-
-M = TypeVar("M", bound=Hashable)
-"""A message."""
-T = TypeVar("T")
+from spec.property_forms import NodeNumber, Renaming
 
 
 class ExternalFailure(Exception):
@@ -26,7 +20,7 @@ class ExternalFailure(Exception):
 
 
 @dataclass(frozen=True)
-class Outcome(Generic[S, O, M]):
+class Outcome[S: Hashable, O: Hashable, M: Hashable]:
     """The result of one step of a node."""
 
     state: S
@@ -49,7 +43,7 @@ class Equivalence(NamedTuple):
     """The equivalent messages of the least rank stay in flight."""
 
 
-class Node(ABC, Generic[S, E, O, M]):
+class Node[S: Hashable, E: Hashable, O: Hashable, M: Hashable](ABC):
     """The behaviour of all nodes of a system. All methods are pure functions."""
 
     guesses_claims = False
@@ -86,7 +80,7 @@ class Node(ABC, Generic[S, E, O, M]):
         """
         return (self.step(node, state, event),)
 
-    def prefetch(self, steps: Iterable[tuple[NodeNumber, S, E]]) -> None:
+    def prefetch(self, steps: Iterable[tuple[NodeNumber, S, E]]) -> None:  # noqa: B027 - optional
         """Announce steps that are about to be computed, so that a slow node can batch them."""
 
     @abstractmethod
@@ -146,7 +140,7 @@ class Node(ABC, Generic[S, E, O, M]):
         """
         return ()
 
-    def rename(self, value: T, renaming: Renaming) -> T:
+    def rename[T](self, value: T, renaming: Renaming) -> T:
         """``value``, which is a state, an event or a message, with all names in it replaced.
 
         Raises:

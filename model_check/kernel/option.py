@@ -4,14 +4,10 @@ Each is declared once, at its field. The option of a command, its help text and 
 least value follow from the declaration.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field, fields
 from numbers import Real
 from typing import TYPE_CHECKING
-
-from model_check.kernel.contracts import T
 
 if TYPE_CHECKING:
     from _typeshed import DataclassInstance
@@ -34,7 +30,7 @@ class Option:
     """Whether it configures the reference core; another implementation decides that itself."""
 
 
-def option(
+def option[T](
     default: T,
     *,
     help: str,  # noqa: A002 - as click calls it

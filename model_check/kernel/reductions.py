@@ -10,36 +10,31 @@ so that it can no longer affect its receiver, or if an equivalent one stays in f
 events and messages here are numbers (`interning`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Hashable, Iterator
 from graphlib import CycleError, TopologicalSorter
-from typing import TypeAlias
 
 from model_check.kernel.actions import Action, Deliver, Occur
 from model_check.kernel.explore import UnsoundReductionError
 from model_check.kernel.forgetting import DropPolicy, Forgetting
 from model_check.kernel.interning import InternedSystem, Memo
-from model_check.kernel.network import Q
-from model_check.kernel.node import M
 from model_check.kernel.system import LocalStep, State, StepTarget, Successor, System
-from spec.property_forms import E, H, NodeNumber, O, S
+from spec.property_forms import NodeNumber
 
-_State: TypeAlias = State[int, int, int]
-_Successor: TypeAlias = Successor[int, int, int, int, int]
-_Local: TypeAlias = tuple[NodeNumber, int]
+type _State = State[int, int, int]
+type _Successor = Successor[int, int, int, int, int]
+type _Local = tuple[NodeNumber, int]
 """A node and its local state."""
-_Step: TypeAlias = tuple[Action[int, int], LocalStep[int, int]]
+type _Step = tuple[Action[int, int], LocalStep[int, int]]
 
 
-class ReducedSystem(InternedSystem[S, E, O, M]):
+class ReducedSystem[S: Hashable, E: Hashable, O: Hashable, M: Hashable](InternedSystem[S, E, O, M]):
     """An interned system with fewer transitions. Each of its runs is also a run of the original.
 
     With ``eager``, a state that has an eager step has no other transition. With ``forget``,
     dead and subsumed messages are dropped. The network must be monotonic (`Network.is_monotonic`).
     """
 
-    def __init__(
+    def __init__[Q: Hashable, H: Hashable](
         self, system: System[S, E, O, M, Q, H], *, eager: bool, forget: DropPolicy | None
     ) -> None:
         super().__init__(system)
@@ -180,10 +175,10 @@ class ReducedSystem(InternedSystem[S, E, O, M]):
         return self._interned_node.state_numbers[own]
 
 
-class _ReferenceForgetting(Forgetting[_Local, S, M]):
+class _ReferenceForgetting[S: Hashable, M: Hashable](Forgetting[_Local, S, M]):
     """`Forgetting` over the numbers of a `ReducedSystem`."""
 
-    def __init__(
+    def __init__[E: Hashable, O: Hashable, Q: Hashable, H: Hashable](
         self,
         original: System[S, E, O, M, Q, H],
         reduced: ReducedSystem[S, E, O, M],

@@ -7,17 +7,15 @@ with their combinations. Automated planning calls this the delete relaxation (B.
 Geffner, "Planning as Heuristic Search", 2001).
 """
 
-from __future__ import annotations
-
-from collections.abc import Callable, Iterator
-from typing import Generic, NamedTuple, TypeAlias
+from collections.abc import Callable, Hashable, Iterator
+from typing import NamedTuple
 
 from model_check.kernel.contracts import attempt
-from model_check.kernel.node import M, Node, Outcome
-from spec.property_forms import E, NodeNumber, O, S
+from model_check.kernel.node import Node, Outcome
+from spec.property_forms import NodeNumber
 
 
-class RelaxedStep(NamedTuple, Generic[S, E, O, M]):
+class RelaxedStep[S: Hashable, E: Hashable, O: Hashable, M: Hashable](NamedTuple):
     """A local step in the relaxation."""
 
     node: NodeNumber
@@ -26,11 +24,11 @@ class RelaxedStep(NamedTuple, Generic[S, E, O, M]):
     outcome: Outcome[S, O, M]
 
 
-EnabledStep: TypeAlias = tuple[NodeNumber, S, E]
+type EnabledStep[S: Hashable, E: Hashable] = tuple[NodeNumber, S, E]
 """A node, its state, and an event that is enabled there."""
 
 
-def relaxation(
+def relaxation[S: Hashable, E: Hashable, O: Hashable, M: Hashable](
     node: Node[S, E, O, M], is_allowed: Callable[[EnabledStep[S, E]], bool]
 ) -> Iterator[RelaxedStep[S, E, O, M]]:
     """All local steps in the relaxation that ``is_allowed`` accepts, in breadth-first order."""

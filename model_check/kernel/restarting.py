@@ -4,20 +4,16 @@ A checkpoint (`checkpoints`) may be damaged, or may have been written by other c
 resuming would give a wrong verdict. `means` runs the compiled engines through `resume_or_restart`.
 """
 
-from __future__ import annotations
-
-from collections.abc import Callable
+from collections.abc import Callable, Hashable
 from dataclasses import replace
 
 from model_check.kernel.checkpoints import CheckpointError, UntrustedCheckpoint
 from model_check.kernel.engine.resuming import changed_system
 from model_check.kernel.engine.search import EngineOptions
 from model_check.kernel.explore import Exploration
-from model_check.kernel.node import M
-from spec.property_forms import E
 
 
-def resume_or_restart(
+def resume_or_restart[E: Hashable, M: Hashable](
     explore: Callable[[EngineOptions], Exploration[E, M]], options: EngineOptions
 ) -> Exploration[E, M]:
     """``explore`` with ``options``. If they resume a checkpoint that is damaged or of other code,

@@ -15,19 +15,12 @@ An *order* is a function that makes attempts on a `Shortening`. `one_by_one`, `i
 a run with several kinds of parts, such as faults, commands and settings.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Sequence
-from typing import Generic, TypeVar
 
-from model_check.kernel.node import T
 from model_check.support.deadline import Deadline
 
-R = TypeVar("R")
-"""A run, in whatever form its owner keeps it."""
 
-
-class Shortening(Generic[R]):
+class Shortening[R]:
     """The shortest violating run found so far, and the operations that try to shorten it; see
     `shorten`."""
 
@@ -62,7 +55,7 @@ class Shortening(Generic[R]):
         return run is not None
 
 
-def shorten(
+def shorten[R](
     run: R,
     without: Callable[[R, Collection[int]], R | None],
     order: Callable[[Shortening[R]], None],
@@ -83,7 +76,7 @@ def shorten(
     return shortening.shortest
 
 
-def without_parts(
+def without_parts[R, T](
     run: R,
     parts_of: Callable[[R], Sequence[T]],
     without: Callable[[R, Sequence[T]], R | None],
@@ -109,17 +102,17 @@ def without_parts(
     return shortening.shortest
 
 
-def first_success(attempts: Iterable[T]) -> T | None:
+def first_success[T](attempts: Iterable[T]) -> T | None:
     """Make lazy ``attempts`` up to the first with a true result, and return that; else None."""
     return next(filter(None, attempts), None)
 
 
-def omitting(actions: Iterable[T], places: Collection[int]) -> tuple[T, ...]:
+def omitting[T](actions: Iterable[T], places: Collection[int]) -> tuple[T, ...]:
     """``actions`` without those at ``places``."""
     return tuple(action for place, action in enumerate(actions) if place not in places)
 
 
-def one_by_one(shortening: Shortening[R]) -> None:
+def one_by_one[R](shortening: Shortening[R]) -> None:
     """Remove single actions, the last first, until each is needed. This suits short runs.
 
     The result is *1-minimal*, but not necessarily a shortest run.
@@ -130,7 +123,7 @@ def one_by_one(shortening: Shortening[R]) -> None:
         is_shorter = first_success(shortening.leave_out((place,)) for place in places)
 
 
-def in_sweeps(shortening: Shortening[R]) -> None:
+def in_sweeps[R](shortening: Shortening[R]) -> None:
     """As `one_by_one`, but a removal does not start the sweep again: for costly runs."""
     before = None
     while shortening.length != before:
@@ -138,7 +131,7 @@ def in_sweeps(shortening: Shortening[R]) -> None:
         sweep(shortening, 1)
 
 
-def in_halves(shortening: Shortening[R]) -> None:
+def in_halves[R](shortening: Shortening[R]) -> None:
     """Try to remove all actions, then halves, quarters and so on, and at last single actions.
 
     This takes few attempts if few actions are needed. Each size is tried once, so the result may
@@ -150,7 +143,7 @@ def in_halves(shortening: Shortening[R]) -> None:
         size = min((size + 1) // 2, size - 1, shortening.length)
 
 
-def sweep(shortening: Shortening[R], size: int) -> None:
+def sweep[R](shortening: Shortening[R], size: int) -> None:
     """Try once to remove each piece of ``size`` consecutive actions, the last piece first."""
     for end in range(shortening.length, 0, -size):
         # A removal may have made the run end sooner.

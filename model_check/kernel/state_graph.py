@@ -3,20 +3,16 @@
 networkx is imported only to build one: that takes a third of the start of ``raft-ref check``.
 """
 
-from __future__ import annotations
-
+from collections.abc import Hashable
 from functools import cache
-from typing import TYPE_CHECKING, TypeAlias, cast
+from typing import TYPE_CHECKING, cast
 
 from model_check.kernel.explore import UNLIMITED
 from model_check.kernel.interning import InternedNode, InternedSystem
 from model_check.kernel.means import Means, reductions_for, reference_system, with_true_claims
-from model_check.kernel.network import Q
-from model_check.kernel.node import M
 from model_check.kernel.system import State, System
 from model_check.support.deadline import Deadline
 from model_check.support.garbage import without_garbage_collection
-from spec.property_forms import E, H, O, S
 
 if TYPE_CHECKING:
     import networkx as nx
@@ -24,14 +20,14 @@ if TYPE_CHECKING:
 GRAPH_LIMIT = 50_000
 """The most states that a graph may have by default; with more, it would be of little use."""
 
-_State: TypeAlias = State[int, int, int]
+type _State = State[int, int, int]
 
 
 class GraphTooLarge(ValueError):
     """The system has more states than the graph may have."""
 
 
-def state_graph(
+def state_graph[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hashable, H: Hashable](
     system: System[S, E, O, M, Q, H],
     *,
     max_states: int = GRAPH_LIMIT,
@@ -85,7 +81,7 @@ def state_graph(
     return with_true_claims(means, explored)[0]
 
 
-def _explored(
+def _explored[S: Hashable, E: Hashable, O: Hashable, M: Hashable](
     system: InternedSystem[S, E, O, M], max_states: int, until_violation: bool, deadline: Deadline
 ) -> nx.MultiDiGraph[int]:
     """The graph of the reference engine's search, with numbers as vertices."""
@@ -112,7 +108,7 @@ def _explored(
     return cast("nx.MultiDiGraph[int]", numbered)
 
 
-def _add_original_values(
+def _add_original_values[S: Hashable, E: Hashable, O: Hashable, M: Hashable](
     system: InternedSystem[S, E, O, M], graph: nx.MultiDiGraph[_State], deadline: Deadline
 ) -> None:
     """Describe each vertex and edge by the values that the interned numbers stand for."""

@@ -5,10 +5,8 @@ choice is an *action*. An action causes one atomic step of at most one node. An 
 outcomes gives one action for each, so an action determines the next state.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Hashable, Iterator
-from typing import Generic, NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from model_check.kernel.actions import Action, Deliver, Lose, Occur
 from model_check.kernel.contracts import (
@@ -20,12 +18,12 @@ from model_check.kernel.contracts import (
     sample,
 )
 from model_check.kernel.monitor import Monitor, Violation
-from model_check.kernel.network import Addressed, Network, Q
-from model_check.kernel.node import M, Node, Outcome, T
-from spec.property_forms import E, H, NodeNumber, O, S
+from model_check.kernel.network import Addressed, Network
+from model_check.kernel.node import Node, Outcome
+from spec.property_forms import NodeNumber
 
 
-class State(NamedTuple, Generic[S, Q, H]):
+class State[S: Hashable, Q: Hashable, H: Hashable](NamedTuple):
     """A global state."""
 
     nodes: tuple[S, ...]
@@ -36,7 +34,7 @@ class State(NamedTuple, Generic[S, Q, H]):
     """The memory of the monitor."""
 
 
-class LocalStep(NamedTuple, Generic[S, M]):
+class LocalStep[S: Hashable, M: Hashable](NamedTuple):
     """The part of a transition that depends on one node's state and the event alone."""
 
     state: S
@@ -47,14 +45,18 @@ class LocalStep(NamedTuple, Generic[S, M]):
     reached: tuple[str, ...]
 
 
-StepTarget: TypeAlias = tuple[State[S, Q, H], Violation | None, tuple[str, ...]]
+type StepTarget[S: Hashable, Q: Hashable, H: Hashable] = tuple[
+    State[S, Q, H], Violation | None, tuple[str, ...]
+]
 """The state that a transition leads to, the violation it causes, and the milestones it reaches."""
 
-Successor: TypeAlias = tuple[Action[E, M], State[S, Q, H], Violation | None, tuple[str, ...]]
+type Successor[E: Hashable, M: Hashable, S: Hashable, Q: Hashable, H: Hashable] = tuple[
+    Action[E, M], State[S, Q, H], Violation | None, tuple[str, ...]
+]
 """An action, followed by its `StepTarget`."""
 
 
-class System(Generic[S, E, O, M, Q, H]):
+class System[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hashable, H: Hashable]:
     """A node, a network and a monitor, which must keep the contracts in
     `model_check.kernel.contracts`.
 
@@ -291,6 +293,6 @@ class System(Generic[S, E, O, M, Q, H]):
         return min(violation, other, key=self.monitor.rank)
 
 
-def _replaced(values: tuple[T, ...], node: NodeNumber, value: T) -> tuple[T, ...]:
+def _replaced[T](values: tuple[T, ...], node: NodeNumber, value: T) -> tuple[T, ...]:
     """``values`` with that of ``node`` replaced by ``value``."""
     return (*values[: node - 1], value, *values[node:])

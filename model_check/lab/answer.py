@@ -4,8 +4,6 @@ A cause is a rule that the messages of a run break, or a *failure*: another bad 
 as a panic. A seed can repeat its run only in virtual time.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 
 from model_check.explain.advice import advice_after_stop

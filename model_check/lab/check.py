@@ -6,8 +6,6 @@ a busy loop), or if no leader is elected, the Raft is built and run in real time
 the runs of each attempt.
 """
 
-from __future__ import annotations
-
 import tempfile
 from collections.abc import Callable
 from functools import partial

@@ -10,8 +10,6 @@ Checkouts have been laid out for GOPATH, with relative imports, and as modules o
 students move them. So an import is resolved by looking for its directory.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterator

@@ -9,8 +9,6 @@ the hook. The other calls of the hook only observe or delay a goroutine. No edit
 Go's messages name the student's own lines.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

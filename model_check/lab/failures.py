@@ -8,8 +8,6 @@ lines. The hook also plays the *service*, the state machine that reads the apply
 are those of `model_check.wire.format`.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Collection, Iterator

@@ -5,8 +5,6 @@ Imports and loops come from its syntax `GoFile.tree`. Simple signs of the lab, s
 edit moves a line, so Go's messages name the student's own lines.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass

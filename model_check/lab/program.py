@@ -14,8 +14,6 @@ module from the network. So that program is first built with only the tester's p
 replaces the module if it cannot be downloaded.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import shutil
@@ -23,7 +21,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from model_check.adapters import SOURCES
 from model_check.building.go import GoInstallation, minor_in
@@ -40,7 +38,7 @@ _MOST_ERROR_LINES = 20
 _SHIPPED = SOURCES / "lab"
 _TIMELINE = "github.com/anishathalye/porcupine"
 """The module with which the tester draws a timeline. ``timeline/`` is a stub for use offline."""
-_Extent: TypeAlias = Literal["all", "no timeline", "no tester"]
+type _Extent = Literal["all", "no timeline", "no tester"]
 """How much of the harness a copy has: all, all with a stub for `_TIMELINE`, or only the
 persister (the simulated disk)."""
 _DRIVER = "raftrefdriver"

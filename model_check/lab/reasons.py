@@ -3,11 +3,9 @@
 A reason has words for the user, and a kind from which code chooses advice or a second attempt.
 """
 
-from __future__ import annotations
+from typing import Literal, Self
 
-from typing import Literal, Self, TypeAlias
-
-ReasonKind: TypeAlias = Literal[
+type ReasonKind = Literal[
     "no requests",
     "no leader",
     "nothing persisted",

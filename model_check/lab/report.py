@@ -3,10 +3,8 @@
 The report has the verdict, totals over all runs, and the run that decided it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from msgspec import field
 
@@ -14,7 +12,7 @@ from model_check.findings.controls import ControlResult
 from model_check.output.report import Count, Report, ReportPart
 from model_check.wire.report import WireVerdict
 
-LabVerdictName: TypeAlias = Literal["violates", "failed", "malformed", "inconclusive", "conforms"]
+type LabVerdictName = Literal["violates", "failed", "malformed", "inconclusive", "conforms"]
 """The possible verdicts. ``malformed`` means that the solution could not be built or started."""
 
 

@@ -22,8 +22,6 @@ A *scene* is a scripted situation, such as a silent minority, in which the other
 In *virtual* time, the clock jumps whenever all goroutines sleep.
 """
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
@@ -337,7 +335,7 @@ class LabRuns:
         for kind, sentence in _NOTES.items():
             self._notes += map(sentence.format, run.ended.notes.get(kind, ()))
 
-    def _make_runs(self, specs: Iterable[RunSpec]) -> Generator[CheckedLabRun, None, None]:
+    def _make_runs(self, specs: Iterable[RunSpec]) -> Generator[CheckedLabRun]:
         """Yield the checked runs in order, while the next are made. Closing the generator kills the
         unfinished runs."""
         program = self._program
@@ -428,7 +426,7 @@ class LabRuns:
             return None
         try:
             return self._make_run(run.ended.spec).problems == run.problems
-        except (KeyboardInterrupt, ClockStuck):  # the finding must not be lost
+        except KeyboardInterrupt, ClockStuck:  # the finding must not be lost
             return None
 
 

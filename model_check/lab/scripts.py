@@ -6,8 +6,6 @@ themselves: it gives servers empty persisters, and the checks must notice the da
 `model_check.findings.controls`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from dataclasses import dataclass
 

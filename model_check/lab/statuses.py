@@ -7,8 +7,6 @@ values may mean success, too. So a violation that rests on this guess does not c
 the verdict is inconclusive, and asks the user to confirm the value.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Collection, Mapping

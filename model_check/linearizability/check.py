@@ -5,15 +5,12 @@ and has `search` look for an order of each part, within a budget. `witness` veri
 is found. Without an order, the result has the *impasse*: the furthest that any order has got.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Hashable, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Generic, TypeAlias
 
-from model_check.linearizability.history import A, ClientOperation, Completed, R, partitioned
-from model_check.linearizability.models import Model, S
+from model_check.linearizability.history import ClientOperation, Completed, partitioned
+from model_check.linearizability.models import Model
 from model_check.linearizability.search import (
     Exhausted,
     Impasse,
@@ -49,7 +46,7 @@ class Work:
 
 
 @dataclass(frozen=True, slots=True)
-class Linearizable(Generic[A, R]):
+class Linearizable[A: Hashable, R]:
     """The history is linearizable. The order for each key was verified on its own."""
 
     orders: Mapping[Hashable, tuple[ClientOperation[A, R], ...]]
@@ -57,7 +54,7 @@ class Linearizable(Generic[A, R]):
 
 
 @dataclass(frozen=True, slots=True)
-class NotLinearizable(Generic[A, S, R]):
+class NotLinearizable[A: Hashable, S: Hashable, R]:
     """The history is not linearizable: no order of the operations on ``key`` explains their
     answers."""
 
@@ -82,14 +79,16 @@ class InconclusiveHistory(UndecidedHistory):
     """No operation has an answer, so any service would have passed. ``keys`` is empty."""
 
 
-LinearizabilityVerdict: TypeAlias = NotLinearizable[A, S, R] | Linearizable[A, R] | UndecidedHistory
+type LinearizabilityVerdict[A: Hashable, S: Hashable, R] = (
+    NotLinearizable[A, S, R] | Linearizable[A, R] | UndecidedHistory
+)
 
 
 class WitnessError(AssertionError):
     """An order that the search found does not explain the history: the search has a bug."""
 
 
-def check(
+def check[A: Hashable, R, S: Hashable](
     history: Sequence[ClientOperation[A, R]],
     model: Model[A, S, R],
     budget: SearchBudget | None = None,
@@ -122,7 +121,7 @@ def check(
 
 
 @dataclass(slots=True)
-class _KeyChecker(Generic[A, S, R]):
+class _KeyChecker[A: Hashable, S: Hashable, R]:
     """Checks one key after the other, and collects the results."""
 
     model: Model[A, S, R]

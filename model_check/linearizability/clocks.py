@@ -6,8 +6,6 @@ reader (`native`) passes these to a `HistoryClock`, which turns them into number
 correctly, and refuses a mixture of kinds.
 """
 
-from __future__ import annotations
-
 import re
 from datetime import UTC, datetime
 from itertools import pairwise

@@ -4,8 +4,6 @@ As floats, 0.1 and 0.100000000000000001 are equal, so a read of the one would se
 write of the other. Such a number is kept as text instead. The readers of JSON and EDN use this.
 """
 
-from __future__ import annotations
-
 import json
 
 _MOST_DIGITS = 3000

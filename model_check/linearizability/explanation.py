@@ -1,14 +1,10 @@
 """Explains why a history is not linearizable, in text and as a space-time diagram."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable, Iterator
 from dataclasses import dataclass
-from typing import Generic
 
 from model_check.linearizability.check import NotLinearizable
-from model_check.linearizability.history import A, ClientOperation, Completed, R, Time
-from model_check.linearizability.models import S
+from model_check.linearizability.history import ClientOperation, Completed, Time
 from model_check.linearizability.search import Impasse
 from raft_ref.support.text import abridged
 
@@ -30,7 +26,7 @@ def describe_key(key: Hashable) -> str:
     return "" if key is None else f"key {_text(repr(key))}: "
 
 
-def headline(found: NotLinearizable[A, S, R], when: str = "") -> str:
+def headline[A: Hashable, S: Hashable, R](found: NotLinearizable[A, S, R], when: str = "") -> str:
     """The error, in one sentence. ``when`` stands for the time of the wrong answer."""
     first = found.impasse.refusals[0].operation
     harm = found.harm and f"{_text(found.harm, 600)}; "
@@ -41,7 +37,7 @@ def headline(found: NotLinearizable[A, S, R], when: str = "") -> str:
     )
 
 
-def explain(found: NotLinearizable[A, S, R]) -> Iterator[str]:
+def explain[A: Hashable, S: Hashable, R](found: NotLinearizable[A, S, R]) -> Iterator[str]:
     """The partial linearization with which the search got furthest, what is wrong there, and a
     diagram."""
     impasse = found.impasse
@@ -65,14 +61,14 @@ def explain(found: NotLinearizable[A, S, R]) -> Iterator[str]:
 
 
 @dataclass(frozen=True, slots=True)
-class _Row(Generic[A, R]):
+class _Row[A: Hashable, R]:
     """An operation with a remark."""
 
     operation: ClientOperation[A, R]
     remark: str
 
 
-def diagram(impasse: Impasse[A, S, R]) -> Iterator[str]:
+def diagram[A: Hashable, S: Hashable, R](impasse: Impasse[A, S, R]) -> Iterator[str]:
     """A space-time diagram of the operations placed last and of those that cannot come next.
 
     There is a line for each operation, and time runs to the right. Each distinct time of an
@@ -89,7 +85,7 @@ def diagram(impasse: Impasse[A, S, R]) -> Iterator[str]:
         yield f"  {label:<{label_width}}  {bar:<{bar_width}}  {row.remark}"
 
 
-def _rows(impasse: Impasse[A, S, R]) -> list[_Row[A, R]]:
+def _rows[A: Hashable, S: Hashable, R](impasse: Impasse[A, S, R]) -> list[_Row[A, R]]:
     """The rows, sorted by the time of invocation."""
     placed = list(enumerate(impasse.order, start=1))[-SHOWN:]
     rows = [_Row(operation, f"number {number}") for number, operation in placed]
@@ -98,7 +94,7 @@ def _rows(impasse: Impasse[A, S, R]) -> list[_Row[A, R]]:
     return sorted(rows, key=lambda row: row.operation.invoked)
 
 
-def _columns(operations: Iterable[ClientOperation[A, R]]) -> dict[Time, int]:
+def _columns[A: Hashable, R](operations: Iterable[ClientOperation[A, R]]) -> dict[Time, int]:
     """The column of each time."""
     times: set[Time] = set()
     for operation in operations:
@@ -108,7 +104,9 @@ def _columns(operations: Iterable[ClientOperation[A, R]]) -> dict[Time, int]:
     return {moment: 2 * place for place, moment in enumerate(sorted(times))}
 
 
-def _bar(operation: ClientOperation[A, R], column: dict[Time, int], width: int) -> str:
+def _bar[A: Hashable, R](
+    operation: ClientOperation[A, R], column: dict[Time, int], width: int
+) -> str:
     start = column[operation.invoked]
     if not isinstance(operation, Completed):
         return " " * start + "|" + "-" * (width - start - 4) + "..."

@@ -4,8 +4,6 @@ An operation that ends in ``:fail`` must have had no effect, so the check leaves
 its value is then a wrong answer. If a history is not linearizable, these writes help to say why.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 

@@ -6,14 +6,12 @@ the operations of one run: by `native` for raft-ref's own format, and by `jepsen
 `judging` checks the result.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from itertools import chain
 from pathlib import Path
-from typing import Literal, NamedTuple, TypeAlias
+from typing import Literal, NamedTuple
 
 from model_check.inputs.finding import files_in, logs_of
 from model_check.inputs.loggers import without_colours
@@ -39,7 +37,7 @@ from model_check.linearizability.values import unified
 from raft_ref.support.errors import InputError, NotText
 from raft_ref.support.limits import MAX_LINE
 
-HistoryFormat: TypeAlias = Literal["raft-ref", "edn", "edn-in-log", "json", "columns"]
+type HistoryFormat = Literal["raft-ref", "edn", "edn-in-log", "json", "columns"]
 """All but the first are Jepsen's. ``columns`` are those of ``history.txt`` and of its log."""
 
 _STORED = ("history.edn", "history.txt", "jepsen.log")

@@ -5,12 +5,10 @@ The types are the schema. Each line is validated against them, and
 each defines what the operation does.
 """
 
-from __future__ import annotations
-
 from abc import abstractmethod
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import fields
-from typing import Annotated, Any, Literal, TypeAlias, get_args
+from typing import Annotated, Any, Literal, get_args
 
 import msgspec
 from msgspec import UNSET, Meta, Struct, UnsetType
@@ -25,7 +23,7 @@ from model_check.linearizability.models import (
     Set,
 )
 
-KeyValueOperation: TypeAlias = ClientOperation[KeyValueAction, KeyValueResult]
+type KeyValueOperation = ClientOperation[KeyValueAction, KeyValueResult]
 
 
 class HistoryError(ValueError):
@@ -35,8 +33,8 @@ class HistoryError(ValueError):
 # --- lines ---------------------------------------------------------------------------------------
 
 
-KeyName: TypeAlias = str | int
-StoredValue: TypeAlias = str | int | float | None
+type KeyName = str | int
+StoredValue = str | int | float | None
 """None stands for no value."""
 HELD = "held"
 """The value of a mutex that is not free."""
@@ -242,7 +240,7 @@ def unanswered(line: AnyOperationLine) -> AnyOperationLine:
     return msgspec.structs.replace(line, responded=None, result=UNSET)
 
 
-AnyOperationLine: TypeAlias = (
+AnyOperationLine = (
     GetLine
     | SetLine
     | DeleteLine

@@ -1,17 +1,9 @@
 """Histories: the operations that clients invoked, when, and how they were answered."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterable
 from dataclasses import dataclass
-from typing import Generic, TypeAlias, TypeVar
 
-A = TypeVar("A", bound=Hashable)
-"""An action that a client can request of a service."""
-R = TypeVar("R")
-"""The result of an action."""
-
-Time: TypeAlias = float
+type Time = float
 """A time on the clock that all clients share. Integers, such as nanoseconds, are compared exactly.
 
 If an operation was invoked at the time at which another was answered, the two are concurrent.
@@ -19,7 +11,7 @@ If an operation was invoked at the time at which another was answered, the two a
 
 
 @dataclass(frozen=True, slots=True)
-class Completed(Generic[A, R]):
+class Completed[A: Hashable, R]:
     """An operation that was answered.
 
     Raises:
@@ -44,7 +36,7 @@ class Completed(Generic[A, R]):
 
 
 @dataclass(frozen=True, slots=True)
-class Pending(Generic[A]):
+class Pending[A: Hashable]:
     """An operation whose outcome is unknown: it takes effect at any time after its invocation, or
     never.
 
@@ -64,11 +56,11 @@ class Pending(Generic[A]):
         return f"{self.client}: {self.action}, outcome unknown"
 
 
-ClientOperation: TypeAlias = Completed[A, R] | Pending[A]
+type ClientOperation[A: Hashable, R] = Completed[A, R] | Pending[A]
 """An operation that is known to have failed without effect does not belong in a history."""
 
 
-def partitioned(
+def partitioned[A: Hashable, R](
     history: Iterable[ClientOperation[A, R]], key: Callable[[A], Hashable]
 ) -> dict[Hashable, list[ClientOperation[A, R]]]:
     """The operations on each key, in the order of their invocation.

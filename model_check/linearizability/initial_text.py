@@ -14,8 +14,6 @@ The option ``--initial`` gives all keys the same value. If the keys need differe
 explanation lists them instead: "other initial values explain every answer: 1 for 'x', 2 for 'y'".
 """
 
-from __future__ import annotations
-
 import shlex
 
 from model_check.linearizability.initial_values import SOME_VALUE, InitialValue

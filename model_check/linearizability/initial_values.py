@@ -5,8 +5,6 @@ concurrent writes, one for each value that could matter: the last write in the o
 value. A history that even then has no order is wrong whatever the store held.
 """
 
-from __future__ import annotations
-
 import time
 from collections import Counter, defaultdict
 from collections.abc import Collection, Hashable, Iterable, Iterator, Sequence

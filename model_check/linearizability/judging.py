@@ -8,10 +8,8 @@ A correct store must not be reported. So if there is no order, other initial val
 (`initial_values`). And if Jepsen's values may or may not include keys, both readings must agree.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Sequence
-from typing import Literal, NamedTuple, TypeAlias, get_args
+from typing import Literal, NamedTuple, get_args
 
 from model_check.adequacy import OF_HISTORY, Adequacy, adequacy
 from model_check.linearizability.check import SearchBudget, UndecidedHistory
@@ -68,8 +66,8 @@ class UnreadHistory(NamedTuple):
     """The deadline or interrupt that kept it from being checked."""
 
 
-HistoryOutcome: TypeAlias = JudgedHistory | UnreadHistory
-VerdictOnHistory: TypeAlias = Literal[
+type HistoryOutcome = JudgedHistory | UnreadHistory
+VerdictOnHistory = Literal[
     "not-linearizable", "malformed", "inconclusive", "undecided", "linearizable"
 ]
 WORST_FIRST: Sequence[VerdictOnHistory] = get_args(VerdictOnHistory)

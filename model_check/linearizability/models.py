@@ -1,27 +1,20 @@
 """Sequential specifications: the answers of a service that executes one operation after another."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable
 from dataclasses import dataclass
-from typing import Protocol, TypeAlias, TypeVar
-
-A_contra = TypeVar("A_contra", bound=Hashable, contravariant=True)
-S = TypeVar("S", bound=Hashable)
-"""The state of one key."""
-R_co = TypeVar("R_co", covariant=True)
+from typing import Protocol
 
 
-class Model(Protocol[A_contra, S, R_co]):
+class Model[A: Hashable, S: Hashable, R](Protocol):
     """A sequential specification. Operations on different keys are independent."""
 
-    def key(self, action: A_contra) -> Hashable:
+    def key(self, action: A) -> Hashable:
         """The key that ``action`` concerns; None if the service has no keys."""
 
     def initial(self) -> S:
         """The initial state of a key."""
 
-    def apply(self, state: S, action: A_contra) -> tuple[S, R_co]:
+    def apply(self, state: S, action: A) -> tuple[S, R]:
         """The state of the key after ``action``, and the result. A pure function."""
 
 
@@ -72,8 +65,8 @@ class CompareAndSet:
         return f"CAS {self.key} {expected} {self.value}"
 
 
-KeyValueAction: TypeAlias = Get | Set | Delete | CompareAndSet
-KeyValueResult: TypeAlias = str | int | None
+type KeyValueAction = Get | Set | Delete | CompareAndSet
+type KeyValueResult = str | int | None
 
 
 class KeyValueStore:

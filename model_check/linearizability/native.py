@@ -5,8 +5,6 @@ decoder. The others are repaired where their meaning is plain, such as ``"read"`
 a time in quotes. `files` calls `read_lines`.
 """
 
-from __future__ import annotations
-
 import re
 from functools import lru_cache
 from typing import Any

@@ -12,23 +12,21 @@ removed without changing what follows is never tried. No linearization is missed
 fewest such operations has none that could be removed.
 """
 
-from __future__ import annotations
-
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Hashable, Iterator, Sequence
 from dataclasses import dataclass
 from itertools import count
-from typing import Generic, Literal, NamedTuple, TypeAlias
+from typing import Literal, NamedTuple
 
-from model_check.linearizability.history import A, ClientOperation, Completed, Pending, R
-from model_check.linearizability.models import Model, S
+from model_check.linearizability.history import ClientOperation, Completed, Pending
+from model_check.linearizability.models import Model
 from model_check.linearizability.timeline import Timeline, TimelineEvent
 
 CLOCK_INTERVAL = 1024
 """The number of steps of the search between two checks of the deadline."""
 
 
-class SearchState(NamedTuple, Generic[S]):
+class SearchState[S: Hashable](NamedTuple):
     """Which operations are placed, and the state that they lead to.
 
     Completed operations are numbered by their invocation, and so are pending ones.
@@ -62,7 +60,7 @@ class SearchState(NamedTuple, Generic[S]):
 
 
 @dataclass(frozen=True, slots=True)
-class _SearchFrame(Generic[A, S, R]):
+class _SearchFrame[A: Hashable, S: Hashable, R]:
     """One level of the search: its state, the event that led there, and the next candidates."""
 
     configuration: SearchState[S]
@@ -83,14 +81,14 @@ class _SearchFrame(Generic[A, S, R]):
 
 
 @dataclass(frozen=True, slots=True)
-class Ordered(Generic[A, R]):
+class Ordered[A: Hashable, R]:
     """A linearization: an order that explains every result."""
 
     order: tuple[ClientOperation[A, R], ...]
 
 
 @dataclass(frozen=True, slots=True)
-class RejectedOperation(Generic[A, R]):
+class RejectedOperation[A: Hashable, R]:
     """An operation that cannot come next, since its result would be ``expected``."""
 
     operation: Completed[A, R]
@@ -98,7 +96,7 @@ class RejectedOperation(Generic[A, R]):
 
 
 @dataclass(frozen=True, slots=True)
-class Impasse(Generic[A, S, R]):
+class Impasse[A: Hashable, S: Hashable, R]:
     """There is no linearization. This is the partial one with which the search got furthest."""
 
     order: tuple[ClientOperation[A, R], ...]
@@ -112,7 +110,7 @@ class Impasse(Generic[A, S, R]):
     """The operations of unknown outcome that could come next, but do not help."""
 
 
-Resource: TypeAlias = Literal["states", "seconds"]
+type Resource = Literal["states", "seconds"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -122,7 +120,7 @@ class Exhausted:
     resource: Resource
 
 
-class LinearizationSearch(Generic[A, S, R]):
+class LinearizationSearch[A: Hashable, S: Hashable, R]:
     """The search for a linearization of ``operations``, which are sorted by their invocation."""
 
     def __init__(self, operations: Sequence[ClientOperation[A, R]], model: Model[A, S, R]) -> None:
@@ -244,6 +242,8 @@ class LinearizationSearch(Generic[A, S, R]):
         return Impasse(_operations(self._furthest), state, tuple(refusals), tuple(unknown))
 
 
-def _operations(frame: _SearchFrame[A, S, R]) -> tuple[ClientOperation[A, R], ...]:
+def _operations[A: Hashable, S: Hashable, R](
+    frame: _SearchFrame[A, S, R],
+) -> tuple[ClientOperation[A, R], ...]:
     placed = (event.operation for event in frame.events())
     return tuple(operation for operation in placed if operation is not None)

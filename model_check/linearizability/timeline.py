@@ -4,15 +4,12 @@ An operation can be removed and put back in constant time (Lowe 2017; the list i
 Gong 1993; see `model_check.linearizability.search`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator, Sequence
-from typing import Generic
 
-from model_check.linearizability.history import A, ClientOperation, Completed, Pending, R, Time
+from model_check.linearizability.history import ClientOperation, Completed, Pending, Time
 
 
-class TimelineEvent(Generic[A, R]):
+class TimelineEvent[A: Hashable, R]:
     """An invocation, a response, or the head of a list."""
 
     __slots__ = ("next", "number", "operation", "previous", "response", "time")
@@ -48,7 +45,7 @@ class TimelineEvent(Generic[A, R]):
             self.next.previous = self
 
 
-class Timeline(Generic[A, R]):
+class Timeline[A: Hashable, R]:
     """The events of all operations that are not placed. Operations must be sorted by invocation."""
 
     def __init__(self, operations: Sequence[ClientOperation[A, R]]) -> None:
@@ -108,7 +105,7 @@ class Timeline(Generic[A, R]):
         event.unlift()
 
 
-def _events(completed: Sequence[Completed[A, R]]) -> list[TimelineEvent[A, R]]:
+def _events[A: Hashable, R](completed: Sequence[Completed[A, R]]) -> list[TimelineEvent[A, R]]:
     """The invocations and responses, sorted by time. At equal times, invocations come first."""
     events: list[TimelineEvent[A, R]] = []
     for number, operation in enumerate(completed):
@@ -121,7 +118,7 @@ def _events(completed: Sequence[Completed[A, R]]) -> list[TimelineEvent[A, R]]:
     return events
 
 
-def _linked(events: Sequence[TimelineEvent[A, R]]) -> TimelineEvent[A, R]:
+def _linked[A: Hashable, R](events: Sequence[TimelineEvent[A, R]]) -> TimelineEvent[A, R]:
     """The head of a list of ``events``."""
     head: TimelineEvent[A, R] = TimelineEvent()
     last = head

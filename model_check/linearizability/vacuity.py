@@ -5,8 +5,6 @@ write is noticed only by such an answer. A read can be stale only if a write of 
 answered or seen when the read began: a read that is concurrent with the first write may miss it.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Hashable, Iterable, Iterator
 from dataclasses import dataclass

@@ -9,8 +9,6 @@
 A *line* is one operation (`format`), and a *part* is the lines of one file.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator, Sequence

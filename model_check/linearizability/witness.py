@@ -5,16 +5,14 @@ tested here against the definition: each answered operation occurs once, the ord
 time, and the model gives each recorded result.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Hashable, Mapping, Sequence
 
-from model_check.linearizability.history import A, ClientOperation, Completed, R, partitioned
-from model_check.linearizability.models import Model, S
+from model_check.linearizability.history import ClientOperation, Completed, partitioned
+from model_check.linearizability.models import Model
 
 
-def refutation(
+def refutation[A: Hashable, R, S: Hashable](
     history: Sequence[ClientOperation[A, R]],
     orders: Mapping[Hashable, Sequence[ClientOperation[A, R]]],
     model: Model[A, S, R],
@@ -33,7 +31,7 @@ def refutation(
     )
 
 
-def _refutation(
+def _refutation[A: Hashable, R, S: Hashable](
     operations: Sequence[ClientOperation[A, R]],
     order: Sequence[ClientOperation[A, R]],
     model: Model[A, S, R],
@@ -41,7 +39,7 @@ def _refutation(
     return _count_error(operations, order) or _order_error(order) or _result_error(order, model)
 
 
-def _count_error(
+def _count_error[A: Hashable, R](
     operations: Sequence[ClientOperation[A, R]], order: Sequence[ClientOperation[A, R]]
 ) -> str | None:
     """An operation of the history that is not placed, or one that is placed too often."""
@@ -56,7 +54,7 @@ def _count_error(
     return None
 
 
-def _order_error(order: Sequence[ClientOperation[A, R]]) -> str | None:
+def _order_error[A: Hashable, R](order: Sequence[ClientOperation[A, R]]) -> str | None:
     """An operation that is placed after one that was invoked only after its response."""
     latest: ClientOperation[A, R] | None = None
     for operation in order:
@@ -67,7 +65,9 @@ def _order_error(order: Sequence[ClientOperation[A, R]]) -> str | None:
     return None
 
 
-def _result_error(order: Sequence[ClientOperation[A, R]], model: Model[A, S, R]) -> str | None:
+def _result_error[A: Hashable, R, S: Hashable](
+    order: Sequence[ClientOperation[A, R]], model: Model[A, S, R]
+) -> str | None:
     """An operation to which the model gives another result."""
     state = model.initial()
     for operation in order:

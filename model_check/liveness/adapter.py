@@ -4,8 +4,6 @@ Each tick causes the timer events that the adapter offers. An adapter does not r
 an election timer, so that is taken from Figure 2.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Hashable, Iterable
 

@@ -5,8 +5,6 @@ features. Each *cell*, or case, is one search for a *lasso*: a run into a cycle 
 ever without progress. The answer has one cause for each kind of failure, such as a livelock.
 """
 
-from __future__ import annotations
-
 import shlex
 from collections import Counter
 from collections.abc import Iterator

@@ -6,18 +6,16 @@ is dead for good. Timeouts are fair, weakly or strongly. Most fields are also op
 command.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
-from typing import Literal, TypeAlias, get_args
+from typing import Literal, get_args
 
 from model_check.kernel.option import check_least, option
 from model_check.liveness.reconfigurations import FIXED, parse_configurations
 from model_check.liveness.topology import Topology
 from raft_ref import Members
 
-Fairness: TypeAlias = Literal["weak", "strong"]
-DeliveryOrder: TypeAlias = Literal["sent", "any"]
+Fairness = Literal["weak", "strong"]
+DeliveryOrder = Literal["sent", "any"]
 
 MOST_SERVERS = 7
 """The marks of more servers do not fit on an edge."""

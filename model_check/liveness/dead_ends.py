@@ -11,8 +11,6 @@ A state that needs several terms to recover can be falsely reported, so confirm 
 higher ``max_term``.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from dataclasses import dataclass

@@ -5,8 +5,6 @@ Each `KnownCase` has a network, the extensions that are on, and the kinds of fai
 expected, if any. The liveness check must reproduce them all, which tests that check.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 from model_check.kernel.explore import UNLIMITED, Budget

@@ -4,8 +4,6 @@ A path in the `quotient` graph has renumbered terms. So it is replayed with true
 around the cycle, and each step must end in a state that the path's next state stands for.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple

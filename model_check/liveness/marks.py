@@ -4,18 +4,16 @@ The property is: from some point on, no leader is elected, and a leader would co
 every quiet state. `FAILURES` divides the cycles that violate it into kinds; it leaves none out.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from model_check.kernel.graphs.fair_cycles import Streett
 from model_check.liveness.assumptions import Assumptions, Fairness
 from model_check.liveness.servers import OutsideModel
 from model_check.liveness.timing import QuietState, Stimulus, TimingNetwork
 
-FailureKind: TypeAlias = Literal[
+type FailureKind = Literal[
     "deaf leader",
     "stalled leader",
     "livelock",
@@ -185,6 +183,6 @@ def step_marks(
                 marks |= of_server(server, RISES)
             elif term > lowest:
                 marks |= of_server(server, APPROACHED)
-    if any(map(int.__lt__, new, old)):
+    if any(map(int.__lt__, new, old, strict=False)):
         raise OutsideModel("a server whose term decreases")
     return marks

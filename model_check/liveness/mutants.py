@@ -4,12 +4,10 @@ A mutant is killed by a fair cycle only if the unchanged core is live under the 
 Bugs without such a cycle are in `model_check.liveness.step_bugs`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from functools import cached_property
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from model_check.kernel.actions import Occur
 from model_check.kernel.explore import UNLIMITED, Budget
@@ -32,7 +30,7 @@ from raft_ref import ClientRequest
 from spec.monitor.checker import RuleChecker
 from spec.monitor.run import rule_violations
 
-LivenessBugVerdict: TypeAlias = Literal["killed", "survived", "inconclusive"]
+type LivenessBugVerdict = Literal["killed", "survived", "inconclusive"]
 
 
 @dataclass(frozen=True, slots=True)

@@ -4,8 +4,6 @@ A livelock never returns to a state, since each election has a new term. It beco
 states that differ only in the numbering of terms are identified.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator
 from dataclasses import replace
 from itertools import accumulate, pairwise, product

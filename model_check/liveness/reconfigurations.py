@@ -6,8 +6,6 @@ again for a change that was lost with an earlier leader.
 It may repeat a request, or stop asking, at any time.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from itertools import pairwise

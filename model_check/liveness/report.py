@@ -1,7 +1,5 @@
 """The reports of ``raft-ref liveness``, ``conform liveness`` and ``mutants liveness``."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Literal
 

@@ -7,12 +7,10 @@ ever. Terms grow without end, so `check_liveness` explores a finite *quotient* o
 the real servers (`lasso`).
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
-from typing import Literal, TypeAlias
+from typing import Literal
 
 import numpy as np
 
@@ -35,7 +33,7 @@ from model_check.liveness.servers import OutsideModel, TimedServers
 from model_check.liveness.timing import QuietState, TimingNetwork
 from model_check.support.deadline import REPLAY_GRACE, Deadline
 
-LivenessVerdict: TypeAlias = Literal["live", "violated", "inconclusive"]
+type LivenessVerdict = Literal["live", "violated", "inconclusive"]
 
 STARTS = 192
 BATCH = 12

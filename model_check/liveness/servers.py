@@ -7,11 +7,9 @@ how the servers use their timers, which `timing` needs to decide what may fire. 
 subclass for raft-ref's own Raft, and `adapter` has that for other implementations.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Hashable, Iterable
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple
 
 from model_check.kernel.actions import Deliver, Occur
 from model_check.kernel.contracts import attempt
@@ -38,9 +36,9 @@ from raft_ref.features import all_events_of, features_on
 from raft_ref.members import members
 
 # The core and other implementations have different events and messages; none is inspected here.
-TimedMoment: TypeAlias = Moment[Any, Any, Any, Any]
-TimedReplay: TypeAlias = Replay[Any, Any, Any, Any]
-ExtensionTimer: TypeAlias = ContactLost | QuorumCheck | TransferTimeout | RequestTimeout
+type TimedMoment = Moment[Any, Any, Any, Any]
+type TimedReplay = Replay[Any, Any, Any, Any]
+type ExtensionTimer = ContactLost | QuorumCheck | TransferTimeout | RequestTimeout
 
 TIMERS: dict[str, ExtensionTimer] = {
     "contact_lost": ContactLost(),

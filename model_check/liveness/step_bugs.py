@@ -6,8 +6,6 @@ A mutant is killed if a step breaks a rule or a progress property (`spec.propert
 no step of the unchanged core does so in the same cluster and bounds.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from typing import cast

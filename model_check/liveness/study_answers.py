@@ -4,8 +4,6 @@ The first two run searches whose results are known, and show a table of them. Wi
 also show the runs.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 

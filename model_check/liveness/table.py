@@ -1,7 +1,5 @@
 """A table of liveness: a row for each topology, and a column for each kind of server."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, fields, replace

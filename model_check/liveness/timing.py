@@ -23,11 +23,9 @@ three heartbeats. It delivers in order, and its flaky links lose everything. Wit
 pipelining, the request must reach every member.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
-from typing import Literal, NamedTuple, TypeAlias, assert_never
+from typing import Literal, NamedTuple, assert_never
 
 from model_check.kernel.interning import Memo
 from model_check.liveness.assumptions import Assumptions
@@ -54,10 +52,10 @@ from raft_ref import (
 from raft_ref.event_kinds import EnvironmentEvent
 from raft_ref.types import Reads
 
-StimulusKind: TypeAlias = Literal[
+type StimulusKind = Literal[
     "tick", "timeout", "request", "read", "transfer", "reconfigure", "compact", "change"
 ]
-_AtServer: TypeAlias = Literal["timeout", "request", "read", "transfer", "reconfigure", "compact"]
+type _AtServer = Literal["timeout", "request", "read", "transfer", "reconfigure", "compact"]
 
 MOST_MESSAGES = 2_000
 """A step with more messages is taken to have no end."""
@@ -91,7 +89,7 @@ class QuietState(NamedTuple):
     transfers_left: int
 
 
-Trail: TypeAlias = Sequence[tuple[ServerInput, bool]]
+type Trail = Sequence[tuple[ServerInput, bool]]
 """The inputs of a step in order, each with whether it was lost."""
 
 

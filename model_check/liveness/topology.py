@@ -5,18 +5,15 @@ to S1. A Raft should keep a leader wherever a majority is fully connected. `chos
 the networks to check, one of each set that differ only by the servers' numbers.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterable, Iterator
 from dataclasses import dataclass
 from itertools import combinations, permutations, product
 from random import Random
-from typing import TypeAlias
 
 from raft_ref import NodeId
 
-DirectedLink: TypeAlias = tuple[NodeId, NodeId]
+type DirectedLink = tuple[NodeId, NodeId]
 """A sender and a receiver."""
 
 SAMPLE = 20

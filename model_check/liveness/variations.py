@@ -4,8 +4,6 @@ One graph with losses, transfers, changes, snapshots and reads together would be
 variation has one of them, with the few losses and dead links that it needs to go wrong.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from typing import NamedTuple

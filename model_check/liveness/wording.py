@@ -4,8 +4,6 @@ A *lasso* is a run that leads into a cycle, which repeats for ever without progr
 shown without its `assumption_rows`: the links, the timing, the fairness and the bounds.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from typing import assert_never

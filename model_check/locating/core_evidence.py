@@ -8,13 +8,10 @@ are some random passing steps for comparison.
 has runs of a single server, and calls `location_of_steps`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
-from typing import TypeAlias
 
 from model_check.building.traced_code import TracedCode
 from model_check.findings.location import CauseLocation
@@ -32,7 +29,7 @@ from model_check.support.deadline import Deadline
 from raft_ref import Config, Event, NodeState, Transition
 from spec.monitor.run import RuleViolation
 
-StepCall: TypeAlias = Callable[[], object]
+type StepCall = Callable[[], object]
 """Takes one step of a run again."""
 
 

@@ -10,13 +10,10 @@ step executes. It gives that `Evidence` to `Locator.location`, which lists in th
 3. the functions that this run executes, and passing runs seldom do.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import cache, cached_property
-from typing import TypeAlias
 
 from msgspec import structs
 
@@ -34,7 +31,7 @@ MOST_FACTS = 3
 _PASSES_ERROR_ON = re.compile(r"\A\s*return\b|\breturn\b.*(?:\berr\b|Errorf)")
 
 
-PassingSteps: TypeAlias = tuple[frozenset[int], ...]
+type PassingSteps = tuple[frozenset[int], ...]
 """The blocks that each step of some runs without a violation executes."""
 
 

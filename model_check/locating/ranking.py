@@ -15,13 +15,11 @@ assign to a field, and those that share words with the finding are likelier. The
 chosen on planted and known bugs; see ``docs/reference/locations.md``.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter, defaultdict
 from collections.abc import Collection, Mapping, Sequence, Set
 from math import sqrt
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple
 
 from model_check.building.probes.table import ProbeTable
 from model_check.building.source_code import SourceFunction, code_lines
@@ -31,7 +29,7 @@ from model_check.kernel.counterexample import Replay
 from model_check.kernel.monitor import TOTALITY
 from model_check.locating.slicing import ExecutedCode, Slice
 
-ClusterReplay: TypeAlias = Replay[Any, Any, Any, Any]
+type ClusterReplay = Replay[Any, Any, Any, Any]
 """A run of a stepped Raft, or of a core."""
 
 SAME_SERVER = 0.3

@@ -8,8 +8,6 @@ file, which is cleared before each step and read after it. `run_spectra` repeats
 finding, and `passing_spectra` takes random runs for comparison.
 """
 
-from __future__ import annotations
-
 import mmap
 import re
 from collections.abc import Iterator
@@ -17,7 +15,7 @@ from contextlib import closing, contextmanager, nullcontext
 from dataclasses import replace
 from pathlib import Path
 from tempfile import NamedTemporaryFile
-from typing import IO, NamedTuple, TypeAlias
+from typing import IO, NamedTuple
 
 from model_check.building.probes.table import VARIABLE, ProbeTable
 from model_check.encoding.messages import AdapterMessage
@@ -25,7 +23,7 @@ from model_check.findings.consequence import CASCADING_VIOLATIONS, risks_no_data
 from model_check.kernel.monitor import TOTALITY
 from model_check.simulator.guided.search import GuidedSearch
 from model_check.simulator.run import Run
-from model_check.simulator.servers import MessageT, Servers, Stepped
+from model_check.simulator.servers import RoutedMessage, Servers, Stepped
 from model_check.stepped.protocol.observed import AdapterEvent, AdapterReplay, ObservedState
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.protocol.schedule import local_event
@@ -45,7 +43,7 @@ _WITH_STACKS = 'export RAFT_REF_STACKS=1 RUST_BACKTRACE=1; exec "$@" 2>>"$0"'
 """A shell script that asks the adapter for stacks, and appends its standard error to ``$0``."""
 
 
-StepSpectrum: TypeAlias = frozenset[int]
+type StepSpectrum = frozenset[int]
 """The blocks that one step has executed."""
 
 
@@ -109,7 +107,7 @@ class PassingSpectra(NamedTuple):
         return self.steps + self.harmless if is_unsafe else self.steps
 
 
-class PassingSearch(GuidedSearch[MessageT]):
+class PassingSearch[MessageT: RoutedMessage](GuidedSearch[MessageT]):
     """A search that takes random runs, and discards the spectrum of each violating step."""
 
     def __init__(

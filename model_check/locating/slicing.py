@@ -9,21 +9,19 @@ first step of that server with such a statement decides. A setter gives way to i
 chosen the value.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence, Set
 from functools import cache, lru_cache
 from itertools import islice
 from math import inf, nextafter
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from model_check.building.source_code import SourceFunction
 from model_check.findings.location import CodePlace
 from model_check.locating.topics import Effect, Window
 
-ExecutedCode: TypeAlias = Mapping[SourceFunction, Mapping[int, str]]
+type ExecutedCode = Mapping[SourceFunction, Mapping[int, str]]
 """By function, the text of the lines that have run, and of its first line."""
 _ASSIGNS, _CALLS_SETTER, _CALLS, _IS_SETTER = range(4)
 """The ranks of the statements that have an effect, the likeliest first."""

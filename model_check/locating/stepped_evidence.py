@@ -10,8 +10,6 @@ comparison, once for all findings. Given a base, it also finds the first step on
 builds differ.
 """
 
-from __future__ import annotations
-
 import weakref
 from collections.abc import Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor

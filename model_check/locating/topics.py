@@ -7,13 +7,11 @@ the commit index in Go, Python, Rust and Java. They are matched against code wit
 and ignore case. `model_check.locating.slicing` applies them to a run.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
-from typing import Literal, NamedTuple, TypeAlias
+from typing import Literal, NamedTuple
 
-Window: TypeAlias = Literal["last", "earlier", "between", "before restart", "any server"]
+Window = Literal["last", "earlier", "between", "before restart", "any server"]
 """The steps in which to look: those of the violation's server up to the violation, those up to the
 earlier event of the finding, those between the two, those before the server's restart, or all."""
 

@@ -8,8 +8,6 @@ The *wire* is the recording of the messages. A *scene* is a scripted partition, 
 planted damage that the checks must notice.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 
 from model_check.explain.advice import advice_after_stop

@@ -8,8 +8,6 @@ writes, since the time to check it grows with the number of writes of unknown ou
 error says that an operation has not happened and never will.
 """
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from collections.abc import Iterator

@@ -6,8 +6,6 @@ sets the network's faults, and says which event to wait for next. All messages a
 checked after the run. The callback ``on_tick`` may raise to interrupt the run.
 """
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from collections.abc import Callable

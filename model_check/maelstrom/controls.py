@@ -8,8 +8,6 @@ the record of a real run, and not to its nodes: here to the history, and by
 `model_check.wire.controls` to the recorded messages.
 """
 
-from __future__ import annotations
-
 from math import inf
 
 from msgspec.structs import replace

@@ -12,8 +12,6 @@ A convention is adopted only if the run allows no other reading. Most become cor
 parser, like those that a user gives with ``--fields``, and are saved with the recording.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Iterator

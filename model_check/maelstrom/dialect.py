@@ -10,8 +10,6 @@ mainly by a word such as "res" or "ok" in its name, or by a flag of success. For
 result is used to aim network faults, and to pair replies with requests.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Any, NamedTuple

@@ -4,13 +4,11 @@ A fault sets `NodeNetwork.fate`, a function that decides what happens to each me
 also infers from the traffic who leads and who asks for votes, so that faults can be aimed.
 """
 
-from __future__ import annotations
-
 import heapq
 from collections import Counter
 from collections.abc import Callable, Iterator
 from math import inf
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from model_check.maelstrom.dialect import MessageMeaning
 from model_check.maelstrom.protocol import NodeMessage
@@ -42,7 +40,7 @@ class MessageInFlight(NamedTuple):
         return (self.source in nodes) != (self.target in nodes)
 
 
-FlightFate: TypeAlias = Callable[[MessageInFlight], float]
+type FlightFate = Callable[[MessageInFlight], float]
 """A function that returns the delay of a message in seconds, `HELD` or `LOST`."""
 
 

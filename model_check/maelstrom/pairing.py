@@ -17,8 +17,6 @@ it, so neither gets a false positive. If a reply fits no open request, the wire 
 and only ``in_reply_to`` makes a reply certain. Nodes never restart here, so each has one life.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Generator, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field

@@ -4,8 +4,6 @@ Each line of a node's standard input and output is a JSON message. One thread se
 without blocking. If a node exits or writes anything else, `NodeFailed` tells the user what to fix.
 """
 
-from __future__ import annotations
-
 import os
 import selectors
 import signal
@@ -162,7 +160,7 @@ def _parse_message(node: str, line: bytes) -> NodeMessage:
     if not is_too_deep(line, MAX_NESTING - 2):  # recordings nest a message two levels deeper
         try:
             found = msgspec.json.decode(line)
-        except (msgspec.DecodeError, UnicodeError):
+        except msgspec.DecodeError, UnicodeError:
             is_mixed = line.startswith(b"{") and b"}{" in line
             problem = f"is no JSON; {_ONE_WRITE if is_mixed else _ONLY_MESSAGES}"
         else:

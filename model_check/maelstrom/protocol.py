@@ -4,16 +4,14 @@ These are its JSON messages and error codes, the interface to a group of running
 in which a run keeps every message for the checks that follow.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from pathlib import Path
-from typing import Any, Literal, Protocol, TypeAlias
+from typing import Any, Literal, Protocol
 
 import msgspec
 from msgspec import Struct
 
-NodeMessage: TypeAlias = dict[str, Any]
+type NodeMessage = dict[str, Any]
 """A message, with ``src``, ``dest`` and ``body``."""
 
 NODE_NOT_FOUND = 1

@@ -3,10 +3,8 @@
 The docstrings are also the descriptions in the JSON schema.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from msgspec import field
 
@@ -15,7 +13,7 @@ from model_check.linearizability.judging import VerdictOnHistory
 from model_check.output.report import Count, Report, ReportPart
 from model_check.wire.report import WireVerdict
 
-MaelstromVerdictName: TypeAlias = Literal[
+type MaelstromVerdictName = Literal[
     "violates", "not-linearizable", "node-failed", "inconclusive", "conforms"
 ]
 """The possible verdicts, from the worst to the best."""

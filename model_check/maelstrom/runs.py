@@ -15,14 +15,12 @@ The *wire* is the recording of the Raft messages. A *scene* is a scripted partit
 must survive. A *milestone* is an event, such as a commit, without which a property is untested.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import dataclass, field
 from pathlib import Path
 from random import Random
-from typing import Literal, NamedTuple, TypeAlias
+from typing import Literal, NamedTuple
 
 import msgspec
 from msgspec.structs import replace
@@ -66,7 +64,7 @@ _SEARCH_SECONDS = 60.0
 LEAST_RUNS = 3
 MOST_RUNS = 6
 
-InconclusiveKind: TypeAlias = Literal[
+type InconclusiveKind = Literal[
     "stopped",
     "flood",
     "no-progress",

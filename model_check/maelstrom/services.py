@@ -5,8 +5,6 @@ stores are linearizable here, which also satisfies the weaker guarantees of ``se
 ``lww-kv``.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from itertools import count
 

@@ -9,13 +9,11 @@ checked elsewhere, after the run.
 The *scenes* come before the faults. They test Raft's own promise: any majority serves clients.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Generator, Iterator, Sequence
 from math import inf
 from random import Random
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from model_check.maelstrom.clients import LinKvClients
 from model_check.maelstrom.network import AT_ONCE, HELD, LOST, MessageInFlight, NodeNetwork
@@ -39,7 +37,7 @@ class AwaitedEvent(NamedTuple):
     has_come: Callable[[], object]
 
 
-_Steered: TypeAlias = Generator[AwaitedEvent, None, bool]
+type _Steered = Generator[AwaitedEvent, None, bool]
 """A fault or a wait: it yields the events to wait for, and returns whether it reached its goal."""
 
 

@@ -3,8 +3,6 @@
 The command explores each mutant to show that the checker catches (*kills*) the bugs, and only them.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Sequence
 

@@ -4,8 +4,6 @@ The checker *kills* a mutant by catching its bug. *Auxiliary* properties are inv
 safety properties of the paper's Figure 3.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import Annotated, Literal
 

@@ -1,7 +1,5 @@
 """An `Answer` as annotations, which GitHub shows beside a workflow and its files."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

@@ -22,18 +22,16 @@ default output, the parts stand in these places::
 All texts are plain text, and may quote the user's files or programs. The renderers escape them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from typing import Literal, NamedTuple, TypeAlias
+from typing import Literal, NamedTuple
 
 from model_check.output.verdicts import EXIT_CODES, STATUSES, AnyVerdict, Status
 
-Row: TypeAlias = tuple[str, str]
+type Row = tuple[str, str]
 """A label of at most 11 characters, and a text. A row with an empty text is never shown."""
 
-Severity: TypeAlias = Literal[
+Severity = Literal[
     "SAFETY BUG",
     "CRASH",
     "EXCEPTION",

@@ -1,7 +1,5 @@
 """Saves what the default output refers to: the uncapped text of an answer, and its runs."""
 
-from __future__ import annotations
-
 import os
 from dataclasses import replace
 from pathlib import Path

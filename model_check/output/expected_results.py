@@ -1,7 +1,5 @@
 """The `Answer` of a command that runs many searches, each of which has an expected result."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from model_check.output.answer import Answer, Row, Section

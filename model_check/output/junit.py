@@ -6,8 +6,6 @@ has the answer without its causes. So the report has a failure or an error exact
 is not 0.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 from xml.etree.ElementTree import indent

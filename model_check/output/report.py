@@ -5,10 +5,8 @@ schema is generated from the struct, docstrings included: see ``tests/regenerate
 field ``answer`` has the same keys for every check; `answer_part` makes it from the `Answer`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
-from typing import Annotated, Literal, TypeAlias, TypeVar
+from typing import Annotated, Literal
 
 import msgspec
 from msgspec import UNSET, Meta, Struct, UnsetType
@@ -21,10 +19,8 @@ Count = Annotated[int, Meta(ge=0)]
 Positive = Annotated[int, Meta(ge=1)]
 Duration = Annotated[float, Meta(ge=0)]
 """A length of time in seconds."""
-Names: TypeAlias = Mapping[str, Sequence[str]]
+Names = Mapping[str, Sequence[str]]
 """A list of milestones, fields or kinds of messages for each property or rule, by its name."""
-
-StructT = TypeVar("StructT", bound=Struct)
 
 
 class ReportPart(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
@@ -122,7 +118,7 @@ def _cause_part(cause: Cause) -> AnswerCause:
     )
 
 
-def part_from(kind: type[StructT], source: object, **others: object) -> StructT:
+def part_from[StructT: Struct](kind: type[StructT], source: object, **others: object) -> StructT:
     """Return a validated struct of type ``kind``. Fields that ``others`` does not give are copied
     from the attributes of ``source`` with the same names; ``seconds`` to the millisecond."""
     names = [

@@ -1,7 +1,5 @@
 """Formats labelled rows, such as ``  servers     3``, as aligned lines."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from model_check.output.answer import Row

@@ -1,7 +1,5 @@
 """Writes commands and paths so that the user can copy them into a shell."""
 
-from __future__ import annotations
-
 import os
 import shlex
 from collections.abc import Sequence

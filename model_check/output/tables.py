@@ -1,7 +1,5 @@
 """Lays out a `Table` for the terminal, with `rich`."""
 
-from __future__ import annotations
-
 import re
 import shutil
 from collections.abc import Sequence

@@ -7,8 +7,6 @@ They are the uncapped form, which ``--verbose`` prints. Its lines are not wrappe
 be searched.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Sequence
 from pathlib import Path

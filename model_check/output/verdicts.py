@@ -1,14 +1,12 @@
 """The verdicts of all commands, and the five statuses that decide their exit codes."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
-from typing import Literal, TypeAlias, get_args
+from typing import Literal, get_args
 
-Status: TypeAlias = Literal["passed", "failed", "malformed", "adapter-failed", "inconclusive"]
+Status = Literal["passed", "failed", "malformed", "adapter-failed", "inconclusive"]
 """The meaning of a verdict for a script. Its position in this list is the exit code."""
 
-_Right: TypeAlias = Literal[
+_Right = Literal[
     "holds",
     "live",
     "conforms",
@@ -20,7 +18,7 @@ _Right: TypeAlias = Literal[
     "written",
 ]
 """The command did all its work, and found nothing wrong."""
-_Wrong: TypeAlias = Literal[
+_Wrong = Literal[
     "violated",
     "violates",
     "failed",
@@ -31,14 +29,14 @@ _Wrong: TypeAlias = Literal[
     "differs",
 ]
 """Something does not hold, or a result is not the one that was expected."""
-_Unusable: TypeAlias = Literal["malformed"]
+_Unusable = Literal["malformed"]
 """An option, a file or an input cannot be used, and nothing was checked."""
-_AdapterFailed: TypeAlias = Literal["adapter-failed", "node-failed"]
+_AdapterFailed = Literal["adapter-failed", "node-failed"]
 """An adapter or a node cannot be started, or breaks the protocol."""
-_Unfinished: TypeAlias = Literal["inconclusive", "unknown", "undecided"]
+_Unfinished = Literal["inconclusive", "unknown", "undecided"]
 """A limit or an interrupt came first, the work could not have found a bug, or there is no proof."""
 
-AnyVerdict: TypeAlias = _Right | _Wrong | _Unusable | _AdapterFailed | _Unfinished
+type AnyVerdict = _Right | _Wrong | _Unusable | _AdapterFailed | _Unfinished
 """A type, so that mypy rejects a command with a verdict that has no status."""
 
 _VERDICTS: Mapping[Status, object] = {

@@ -1,7 +1,5 @@
 """The page of an `Answer`: the verdict, each finding with its whole run, and what was checked."""
 
-from __future__ import annotations
-
 import shlex
 from pathlib import Path
 

@@ -5,12 +5,10 @@ only a few words. An *action* is an event at a server, or the delivery or loss o
 *alarm* marks the action that breaks a rule or violates a property.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from types import MappingProxyType
-from typing import Any, TypeAlias, assert_never
+from typing import Any, assert_never
 
 from model_check.encoding.messages import AdapterMessage, understood
 from model_check.kernel.actions import Deliver, Lose, Occur
@@ -55,7 +53,7 @@ from raft_ref.messages import BasicMessage
 from spec.monitor.run import RuleViolation
 from spec.observation.extensions.pulling import PullMessage
 
-Alarms: TypeAlias = Mapping[int, tuple[str, ...]]
+type Alarms = Mapping[int, tuple[str, ...]]
 """By the number of an action, from 1: what is wrong with it."""
 NO_ALARMS: Alarms = MappingProxyType({})
 

@@ -8,14 +8,12 @@ before its receiver. This module computes positions; a template draws them. Runs
 are drawn like those of the core.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from functools import lru_cache
 from textwrap import wrap
 from types import MappingProxyType
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from model_check.pages.captions import NO_ALARMS, Alarms, heading_of
 from model_check.pages.flights import arrivals, in_flight, server_of
@@ -32,7 +30,7 @@ from model_check.stepped.describe import (
 from model_check.stepped.state_changes import changes
 from raft_ref import ChangeRefused, NodeId, ReadLost, ReadReady, role_name
 
-Face: TypeAlias = Literal["heading", "change", "alarm"]
+type Face = Literal["heading", "change", "alarm"]
 """The style of a line of text."""
 
 BOX = 232

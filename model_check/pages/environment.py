@@ -4,8 +4,6 @@
 diagrams. `write_page` renders one of them to a file that needs neither a network nor scripts.
 """
 
-from __future__ import annotations
-
 import inspect
 import re
 from base64 import b64encode

@@ -6,8 +6,6 @@ functions choose the sending, and list the messages that are still in flight. Ac
 their place in ``moments``, from 0.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Sequence
 

@@ -5,8 +5,6 @@ the answer that its client got. `history_timeline` draws the operations around t
 in lanes by client. ``history_timeline.html.j2`` shows them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Literal, NamedTuple
 

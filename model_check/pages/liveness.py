@@ -7,8 +7,6 @@ one check. A failure is shown as a *lasso*: a *stem* of steps that leads to a cy
 for ever without progress.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from itertools import combinations

@@ -6,8 +6,6 @@ pages show it.
 Long logs do not fit. The table then shows the end of each, and leaves out the other indices.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
@@ -78,6 +76,7 @@ def _row(view: StateView, columns: Sequence[int | None]) -> LogRow:
     def up_to(index: int) -> int:
         return max((at for at, each in enumerate(columns, 1) if each and each <= index), default=0)
 
-    compacted = up_to(log.snapshot_index)
+    # If no index of the snapshot is shown, the first column stands for all of them.
+    compacted = up_to(log.snapshot_index) or min(log.snapshot_index, 1)
     own = columns[compacted : up_to(log.last_index)]
     return LogRow(view, compacted, tuple(cells.get(index or 0) for index in own))

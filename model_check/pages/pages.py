@@ -5,8 +5,6 @@ checker has found against it. `write_mutants` shows the results of searches that
 `write_rules` the rules.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path

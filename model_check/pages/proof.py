@@ -11,8 +11,6 @@ An obligation is named ``kind/[action/]formula/part``. The kind ``consecution`` 
 preserves the formula, ``lemma`` and ``property`` that the formula follows from others.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from functools import cache

@@ -7,13 +7,10 @@ the row of its sender, goes down the gutter beside its receiver, and arrives in 
 So it never meets another box. Arrows that are in a gutter at the same height have a lane each.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import count
-from typing import TypeAlias
 
-Point: TypeAlias = tuple[float, float]
+type Point = tuple[float, float]
 
 GUTTER = 44
 HEAD = 15

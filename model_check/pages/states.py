@@ -4,8 +4,6 @@ Counterexamples and the explorer show a run step by step. So a `StateView` also 
 from another state, usually the previous one, for the templates to highlight.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 from dataclasses import dataclass
 from typing import assert_never

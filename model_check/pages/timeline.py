@@ -9,8 +9,6 @@ row. It then splits each server's line into periods of one role and term. A mess
 only between the rows, and passes each row in a gap, so it crosses no dot and no word.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import pairwise

@@ -9,8 +9,6 @@ as a `Guide`: a list of steps that is adapted to the servers under test. The bou
 crossed in the middle of the run.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from functools import partial
@@ -27,7 +25,7 @@ from model_check.simulator.goals import GoalDriver, RunEnded
 from model_check.simulator.guided.continuing import ContinuingSearch
 from model_check.simulator.guided.large import Stratum
 from model_check.simulator.run import Run, RunMove
-from model_check.simulator.servers import MessageT, Scale, Servers
+from model_check.simulator.servers import RoutedMessage, Scale, Servers
 
 GAPS = 2, 1, 3
 """How far below the boundary a cluster starts, in the order tried. With 2, the second new term or
@@ -36,7 +34,7 @@ BOUNDARIES = 2**32, 2**16
 """The values at which integers may overflow. The first at which the servers can start is used."""
 
 
-class OldClusterSearch(ContinuingSearch[MessageT]):
+class OldClusterSearch[MessageT: RoutedMessage](ContinuingSearch[MessageT]):
     """Follows the recorded runs that fit the number of ``servers`` and these ``features``. The base
     class collects the violations."""
 

@@ -5,8 +5,6 @@ that an entry covers. An entry is a *signature*, the violated rule with the cond
 such as a restart. It also has comments for the reader.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator
 
 from model_check.findings.baseline_file import NewEntry

@@ -6,8 +6,6 @@ Their findings are then grouped by presumed bug, and a further search for each b
 worst *consequence*, such as a lost commit.
 """
 
-from __future__ import annotations
-
 import gc
 from collections.abc import Callable
 from contextlib import AbstractContextManager, ExitStack
@@ -20,7 +18,6 @@ from model_check.kernel.distributed.pool import actor_pool
 from model_check.plan.consequences import with_consequences
 from model_check.plan.execution import Workers, run_plan
 from model_check.plan.plan import likeliest_first
-from model_check.plan.results import CounterexampleT
 from model_check.plan.search import Depth
 from model_check.plan.subject import Subject
 from model_check.plan.variants import with_further_causes
@@ -71,7 +68,7 @@ class PlanProgress(NamedTuple):
     """Gets the description of each phase that follows the searches."""
 
 
-def check_by_plan(
+def check_by_plan[CounterexampleT](
     subject: Subject[CounterexampleT],
     settings: PlanSettings,
     deadline: Deadline,

@@ -6,8 +6,6 @@ So a search *claims* each *label*, the name of a kind of violation, by creating 
 later searches skip that label.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import dataclass

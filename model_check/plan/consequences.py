@@ -16,12 +16,10 @@ a milder consequence than usual, as a stale read that misses only a no-op does. 
 may skip the search for a known bug.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from contextlib import closing
 from dataclasses import replace
-from typing import Any, Generic
+from typing import Any
 
 from model_check.findings.consequence import (
     CONSEQUENCES,
@@ -37,7 +35,7 @@ from model_check.kernel.monitor import TOTALITY
 from model_check.kernel.node import ExternalFailure
 from model_check.plan.execution import Workers
 from model_check.plan.grouping import AnalysedGroup, BlamedViolations, is_open
-from model_check.plan.results import CounterexampleT, SearchFinding
+from model_check.plan.results import SearchFinding
 from model_check.plan.search import Depth
 from model_check.plan.speculation import ConsequenceSearchKey, SpeculativeSearches
 from model_check.plan.subject import Subject
@@ -82,7 +80,7 @@ CUT_SHORT = "--depth quick skips it for a known bug"
 """The reason that the user reads if a cause has had no search."""
 
 
-def with_consequences(
+def with_consequences[CounterexampleT](
     result: PlanResult[CounterexampleT],
     deadline: Deadline,
     *,
@@ -120,7 +118,7 @@ def _adapter_failure_text(failed: ExternalFailure) -> str:
     return f"the adapter has failed: {printable(str(failed))}"
 
 
-class _ConsequenceAnalysis(Generic[CounterexampleT]):
+class _ConsequenceAnalysis[CounterexampleT]:
     """Runs the searches for consequences, and records how far each cause was searched."""
 
     def __init__(

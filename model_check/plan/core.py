@@ -16,8 +16,6 @@ Much of the file decides which optional Raft features, such as snapshots, are on
 - Each random run draws a subset of those (`_swarm`). An exploration has the features of its bounds.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Self, cast

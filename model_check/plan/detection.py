@@ -11,8 +11,6 @@ A *situation* is a class of steps, such as "a leader gets a vote request of a la
 that shows only in a situation which the subject never reached does not count as found.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass

@@ -14,8 +14,6 @@ search skips these, and lists them as *deferred*.
 The larger explorations need a compiled engine, which is built while the first searches run.
 """
 
-from __future__ import annotations
-
 import itertools
 import pickle
 import time
@@ -29,12 +27,12 @@ from math import inf
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from threading import Thread
-from typing import Any, Generic, NamedTuple
+from typing import Any, NamedTuple
 
 from model_check.kernel.explore import COMPILING
 from model_check.plan.claims import FindingClaims
 from model_check.plan.reference import missed_situations
-from model_check.plan.results import CounterexampleT, SearchResult
+from model_check.plan.results import SearchResult
 from model_check.plan.search import (
     Depth,
     PlannedSearch,
@@ -70,7 +68,7 @@ class Workers:
     """Whether they share this machine's compiled engine, and its processors with the compiler."""
 
 
-def run_plan(
+def run_plan[CounterexampleT](
     subject: Subject[CounterexampleT],
     searches: Sequence[PlannedSearch],
     deadline: Deadline,
@@ -123,7 +121,7 @@ def run_plan(
     return replace(so_far, stopped_by=deadline.ended if so_far.unfinished_searches else None)
 
 
-def _may_stop_early(so_far: PlanResult[CounterexampleT]) -> bool:
+def _may_stop_early[CounterexampleT](so_far: PlanResult[CounterexampleT]) -> bool:
     """Whether a finding may risk data, or enough searches have followed a harmless finding."""
     if so_far.subject.is_unit_test:
         return not all(finding.only_refuses_reads for finding in so_far.search_findings)
@@ -133,7 +131,9 @@ def _may_stop_early(so_far: PlanResult[CounterexampleT]) -> bool:
     return is_searched or not all(finding.may_precede_worse for finding in so_far.search_findings)
 
 
-def _must_leave_time(so_far: PlanResult[CounterexampleT], deadline: Deadline) -> bool:
+def _must_leave_time[CounterexampleT](
+    so_far: PlanResult[CounterexampleT], deadline: Deadline
+) -> bool:
     """Whether the remaining searches would leave no time to search for consequences."""
     if (
         deadline.left is None
@@ -148,11 +148,11 @@ def _must_leave_time(so_far: PlanResult[CounterexampleT], deadline: Deadline) ->
     )
 
 
-def _labels_found(so_far: PlanResult[CounterexampleT]) -> frozenset[str]:
+def _labels_found[CounterexampleT](so_far: PlanResult[CounterexampleT]) -> frozenset[str]:
     return frozenset(name for finding in so_far.search_findings for name in finding.labels)
 
 
-def _with_result(
+def _with_result[CounterexampleT](
     so_far: PlanResult[CounterexampleT], result: SearchResult[CounterexampleT]
 ) -> PlanResult[CounterexampleT]:
     """Return ``so_far`` with ``result`` appended, without the findings that are not new."""
@@ -175,7 +175,7 @@ def _result_so_far(future: Future[_WorkerResult]) -> _WorkerResult:
     return future.result() if has_ended else _WorkerResult()
 
 
-class _Queue(Generic[CounterexampleT]):
+class _Queue[CounterexampleT]:
     """The searches that are still to be run, and those that workers have begun."""
 
     def __init__(
@@ -328,7 +328,7 @@ def _run_on_worker(
     result = subject.complete(search, known, deadline, stop_at_first=stop_at_first)
     try:
         pickled = pickle.dumps((result, subject, deadline.ended))
-    except (pickle.PicklingError, AttributeError, TypeError):
+    except pickle.PicklingError, AttributeError, TypeError:
         return _WorkerResult()
     return _WorkerResult(pickled, subject.is_deterministic)
 

@@ -5,8 +5,6 @@ for a single server. A rule is broken long before a safety property is violated,
 often enough.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import partial

@@ -4,8 +4,6 @@ With this, the default check covers each feature and each pair of features, such
 lease reads, even if no search was written for them.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import combinations
 

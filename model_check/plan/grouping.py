@@ -16,12 +16,9 @@ For example, a run in which a server votes twice, and a run in which a second vo
 leaders, are both blamed on the rule VOTE-ONCE.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from functools import reduce
-from typing import Generic, TypeAlias
 
 from model_check.findings.consequence import DATA_DAMAGE, SAFETY_VIOLATIONS, rank_of_consequence
 from model_check.findings.grouping import ViolationGroup
@@ -32,7 +29,7 @@ from model_check.findings.lesser_consequences import (
 )
 from model_check.findings.promises import is_promise
 from model_check.findings.stall import PROGRESS, Stall
-from model_check.plan.results import CounterexampleT, SearchFinding
+from model_check.plan.results import SearchFinding
 from model_check.plan.subject import Subject
 from model_check.plan.verdict import PlanResult
 from model_check.simulator.consequences.cause_names import CauseNames, violated_by
@@ -55,7 +52,7 @@ from spec.rules import RULES_BY_ID
 
 
 @dataclass(frozen=True, eq=False)
-class AnalysedFinding(Generic[CounterexampleT]):
+class AnalysedFinding[CounterexampleT]:
     """A finding, with all breaches in its run, and that run as a guide for searches to follow."""
 
     reported: SearchFinding[CounterexampleT]
@@ -86,11 +83,11 @@ class AnalysedFinding(Generic[CounterexampleT]):
         return self.reported.names[0]
 
 
-AnalysedGroup: TypeAlias = ViolationGroup[AnalysedFinding[CounterexampleT]]
+type AnalysedGroup[CounterexampleT] = ViolationGroup[AnalysedFinding[CounterexampleT]]
 """The findings that are so far blamed on one bug. `CauseNames` gives the names that are blamed."""
 
 
-def is_open(cause: AnalysedGroup[CounterexampleT]) -> bool:
+def is_open[CounterexampleT](cause: AnalysedGroup[CounterexampleT]) -> bool:
     """Return whether a search may find a worse consequence. That is not so once damage to data is
     shown, or if the cause is a crash, a stall or a broken promise of the library without a broken
     rule."""
@@ -100,7 +97,7 @@ def is_open(cause: AnalysedGroup[CounterexampleT]) -> bool:
     return bool(cause.findings) and not (is_final or shows_damage)
 
 
-class BlamedViolations(Generic[CounterexampleT]):
+class BlamedViolations[CounterexampleT]:
     """The findings so far. Their causes are computed on demand, since each new finding can change
     the grouping."""
 

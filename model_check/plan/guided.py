@@ -11,16 +11,13 @@ search on another worker has *claimed* a label, that search reports it, and this
 as deferred.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 from functools import partial
-from typing import Generic
 
 from model_check.findings.signature import Signature
 from model_check.plan.aged import OldClusterSearch
-from model_check.plan.results import CounterexampleT, SearchFinding, SearchResult
+from model_check.plan.results import SearchFinding, SearchResult
 from model_check.plan.search import (
     ClientRuns,
     DiskRuns,
@@ -40,7 +37,7 @@ from model_check.simulator.guided.guarantees import GuaranteeSearch
 from model_check.simulator.guided.rivals import RivalSearch
 from model_check.simulator.guided.search import GuidedSearch, SearchCoverage
 from model_check.simulator.run import Run
-from model_check.simulator.servers import MessageT, Servers
+from model_check.simulator.servers import RoutedMessage, Servers
 from model_check.support.deadline import Deadline, OutOfTime
 from model_check.support.garbage import without_garbage_collection
 from spec.rules import RULES_BY_ID
@@ -54,7 +51,7 @@ SHORTEN_AT_ONCE_SHARE = 0.6
 that, it waits for the end of the search, since a simpler witness may turn up."""
 
 
-class GuidedSearchRunner(Generic[CounterexampleT, MessageT]):
+class GuidedSearchRunner[CounterexampleT, MessageT: RoutedMessage]:
     """Takes the runs of ``search`` on ``servers``. ``confirmed`` replays a violating run, and
     returns its finding. Each finding is also put into ``kept`` by its label, so that the caller
     still has it after an exception."""

@@ -11,8 +11,6 @@ In a checkout, a new bug may look like a known bug. So a violation counts as kno
 release shows it in the same run, or in a variation of it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import closing, suppress
 from dataclasses import dataclass, field, replace

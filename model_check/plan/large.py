@@ -6,8 +6,6 @@ Each search has a cluster and a list of strata. A `Stratum` is a load, a size an
 numbers.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial

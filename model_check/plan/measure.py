@@ -7,12 +7,10 @@ core give the times from which checks estimate their remaining time. So a measur
 machines of one kind.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
-from typing import Any, TypeAlias
+from typing import Any
 
 from model_check.plan.adapter.subject import adapter_subject
 from model_check.plan.core import CoreSubject
@@ -40,7 +38,7 @@ from model_check.stepped.setup import AdapterSetup
 from model_check.support.deadline import INTERRUPT, Deadline
 from raft_ref.features import WAYS_TO_SEND
 
-MeasureCell: TypeAlias = Callable[[PlannedSearch, str | None], MatrixCell]
+type MeasureCell = Callable[[PlannedSearch, str | None], MatrixCell]
 
 SECONDS_PER_CELL = 120.0
 """Seconds after which a search is taken not to find a mutant."""

@@ -6,8 +6,6 @@ change, and then server 2 starts an election. A plural, such as ``reads``, allow
 time. ``configurations`` lists the voters that a change may ask for: ``1+2`` is servers 1 and 2.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import partial
 

@@ -14,8 +14,6 @@ batches of guided runs and one batch of large runs. An adapter plays the recorde
 mutants in place of the explorations.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from functools import cache

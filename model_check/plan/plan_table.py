@@ -5,8 +5,6 @@ A *plan* is the fixed list of searches that ``check`` or ``conform`` runs. A row
 *mutants*, bugs planted in the reference Raft, that are found by the end of that search.
 """
 
-from __future__ import annotations
-
 from model_check.explain.bounds import describe_bounds
 from model_check.output.answer import Table
 from model_check.output.rows import count

@@ -5,12 +5,10 @@ gives the status line, such as ``3 of 12 searches done, about 40 s left``, and
 `describe_last_search` the line that ``--verbose`` prints after each search.
 """
 
-from __future__ import annotations
-
 from model_check.building.target import target_of
 from model_check.output.rows import count
 from model_check.plan.adapter.subject import AdapterSubject
-from model_check.plan.results import CounterexampleT, SearchResult
+from model_check.plan.results import SearchResult
 from model_check.plan.search import ExhaustiveSearch, SimulatedRuns
 from model_check.plan.verdict import PlanResult, duration_text
 from model_check.stepped.describe_violation import plain_name
@@ -22,7 +20,9 @@ OVERDUE_SECONDS = 3
 SLOW_SIMULATION = "slow simulation: see raft-ref adapter test"
 
 
-def describe_progress(so_far: PlanResult[CounterexampleT], waited: float = 0) -> str:
+def describe_progress[CounterexampleT](
+    so_far: PlanResult[CounterexampleT], waited: float = 0
+) -> str:
     """Return the status line: the searches that are done, their findings, and the time left.
     ``waited`` is the number of seconds since the last search ended."""
     found = f", {count(len(so_far.search_findings), 'finding')}" if so_far.search_findings else ""
@@ -36,7 +36,7 @@ def describe_progress(so_far: PlanResult[CounterexampleT], waited: float = 0) ->
     return f"{len(so_far.results)} of {len(so_far.planned)} searches done{found}{left}{slow}"
 
 
-def describe_last_search(so_far: PlanResult[CounterexampleT]) -> str:
+def describe_last_search[CounterexampleT](so_far: PlanResult[CounterexampleT]) -> str:
     """Return the verbose progress line for the latest search, with the estimated time left."""
     last = so_far.results[-1]
     line = (
@@ -51,7 +51,7 @@ def describe_last_search(so_far: PlanResult[CounterexampleT]) -> str:
     return line
 
 
-def describe_search(result: SearchResult[CounterexampleT]) -> str:
+def describe_search[CounterexampleT](result: SearchResult[CounterexampleT]) -> str:
     """Return a line on one search: its findings, its size, and why it was not completed."""
     names = ", ".join(dict.fromkeys(map(plain_name, result.violated)))
     unit = "states" if isinstance(result.search, ExhaustiveSearch) else "steps"
@@ -63,7 +63,7 @@ def describe_search(result: SearchResult[CounterexampleT]) -> str:
     )
 
 
-def simulates_slowly(result: PlanResult[CounterexampleT]) -> bool:
+def simulates_slowly[CounterexampleT](result: PlanResult[CounterexampleT]) -> bool:
     """Return whether the user's own adapter has simulated far below the speed that it declares.
     With findings this is unknown, since the times include shortening."""
     subject = result.subject

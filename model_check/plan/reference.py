@@ -5,9 +5,6 @@ raft-ref's own Raft, the *reference*, easily reaches one that the Raft under tes
 report lists that situation as untested.
 """
 
-from __future__ import annotations
-
-from model_check.plan.results import CounterexampleT
 from model_check.plan.verdict import PlanResult
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
@@ -23,7 +20,7 @@ MIN_OCCURRENCES = 3
 """How often the reference must reach a situation, so that a miss is hardly chance."""
 
 
-def missed_situations(
+def missed_situations[CounterexampleT](
     result: PlanResult[CounterexampleT], deadline: Deadline
 ) -> tuple[Situation, ...]:
     """Return the situations that the reference often reaches with the subject's features, and the

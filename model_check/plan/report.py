@@ -4,10 +4,8 @@ conform`` has too.
 The docstrings of the classes and their fields become the descriptions in the JSON schemas.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
-from typing import Literal, TypeVar
+from typing import Literal
 
 import msgspec
 from msgspec import UNSET, UnsetType
@@ -22,15 +20,12 @@ from model_check.plan.answer.core import CORE_VERDICTS
 from model_check.plan.answer.figures import milestone_names
 from model_check.plan.answer.notes import plan_notes
 from model_check.plan.detection import Detection
-from model_check.plan.results import CounterexampleT, SearchFinding, SearchResult
+from model_check.plan.results import SearchFinding, SearchResult
 from model_check.plan.search import Depth, ExhaustiveSearch
 from model_check.plan.verdict import PlanResult
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import CheckResult, Setup
 from model_check.simulator.guided.extent import RunExtent
-
-_FindingPartT = TypeVar("_FindingPartT", bound=ReportPart)
-_CausePartT = TypeVar("_CausePartT", bound="CausePart")
 
 
 class SearchPart(ReportPart, frozen=True, kw_only=True):
@@ -185,7 +180,7 @@ def _largest_exploration(result: PlanResult[CheckResult]) -> CheckResult:
     return max(explored, key=lambda checked: checked.exploration.states, default=empty)
 
 
-def common_fields(result: PlanResult[CounterexampleT]) -> dict[str, object]:
+def common_fields[CounterexampleT](result: PlanResult[CounterexampleT]) -> dict[str, object]:
     """Return the fields of `PlanReport`, except for its notes."""
     return {
         "plan": PlanPart(
@@ -218,13 +213,13 @@ def common_fields(result: PlanResult[CounterexampleT]) -> dict[str, object]:
     }
 
 
-def finding_parts(
+def finding_parts[FindingPartT: ReportPart, CounterexampleT](
     result: PlanResult[CounterexampleT],
     causes: Sequence[ViolationGroup[SearchFinding[CounterexampleT]]],
-    part_of: Callable[[CounterexampleT], _FindingPartT],
+    part_of: Callable[[CounterexampleT], FindingPartT],
     *,
     of_searches: bool,
-) -> list[_FindingPartT]:
+) -> list[FindingPartT]:
     """Return the findings of ``causes`` that the searches of the plan have made; without
     ``of_searches``, those that the searches for consequences have made."""
     return [
@@ -237,13 +232,13 @@ def finding_parts(
     ]
 
 
-def cause_part(
-    kind: type[_CausePartT],
+def cause_part[CausePartT: "CausePart", FindingPartT: ReportPart, CounterexampleT](
+    kind: type[CausePartT],
     result: PlanResult[CounterexampleT],
     cause: ViolationGroup[SearchFinding[CounterexampleT]],
-    part_of: Callable[[CounterexampleT], _FindingPartT],
+    part_of: Callable[[CounterexampleT], FindingPartT],
     **others: object,
-) -> _CausePartT:
+) -> CausePartT:
     """Return the part on ``cause``, with the ``others`` fields that ``kind`` adds."""
     assert cause.consequence is not None  # the plan has searched for consequences
     of_searches = enumerate(filter(result.is_found_by_search, result.findings))
@@ -261,7 +256,7 @@ def cause_part(
     )
 
 
-def _search_part(result: SearchResult[CounterexampleT]) -> SearchPart:
+def _search_part[CounterexampleT](result: SearchResult[CounterexampleT]) -> SearchPart:
     search = result.search
     bounds = msgspec.convert(Setup(bounds=search.bounds).described_bounds(), BoundsPart)
     return SearchPart(

@@ -5,12 +5,10 @@
 user's *baseline* lists it, or because the *base*, the build before a change, shows it too.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Generic, Self, TypeVar
+from typing import TYPE_CHECKING, Self
 
 from model_check.findings.availability import AvailabilityLimit
 from model_check.findings.base import OldViolations
@@ -27,12 +25,9 @@ from spec.monitor.run import RuleViolation
 if TYPE_CHECKING:
     from model_check.stepped.play.campaign import Campaign
 
-CounterexampleT = TypeVar("CounterexampleT")
-"""The type of a violating run with its settings, which depends on the kind of subject."""
-
 
 @dataclass(frozen=True)
-class SearchFinding(Generic[CounterexampleT]):
+class SearchFinding[CounterexampleT]:
     """A violated property, a broken rule, or a failed step."""
 
     names: tuple[str, ...]
@@ -80,7 +75,7 @@ class SearchFinding(Generic[CounterexampleT]):
 
 
 @dataclass(frozen=True, kw_only=True)
-class SearchResult(Generic[CounterexampleT]):
+class SearchResult[CounterexampleT]:
     """The result of one search."""
 
     search: PlannedSearch

@@ -5,8 +5,6 @@ the bugs that it looks for, and its cluster. There are three servers unless the 
 otherwise. The large runs have their own table, in `large`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import cycle
 

@@ -5,11 +5,9 @@ describe a search. `explorations`, `runs` and `large` list the searches, and `co
 `adapter.searches` run them.
 """
 
-from __future__ import annotations
-
 from dataclasses import KW_ONLY, dataclass, replace
 from math import ceil, sqrt
-from typing import TYPE_CHECKING, Literal, Self, TypeAlias, TypeGuard, get_args
+from typing import TYPE_CHECKING, Literal, Self, TypeGuard, get_args
 
 from model_check.plan.features import features_in
 from model_check.raft.bounds import Bounds
@@ -19,9 +17,9 @@ if TYPE_CHECKING:
     from model_check.raft.system import RaftAction
     from model_check.stepped.play.selection import ScheduleKind
 
-SubjectKind: TypeAlias = Literal["core", "adapter"]
+SubjectKind = Literal["core", "adapter"]
 """The kind of system under test: a Python step function, or an implementation behind an adapter."""
-Depth: TypeAlias = Literal["quick", "standard", "deep"]
+Depth = Literal["quick", "standard", "deep"]
 """The amount of work that the user chooses. Each depth includes the lesser depths."""
 
 DEPTHS: tuple[Depth, ...] = get_args(Depth)
@@ -143,7 +141,7 @@ class SimulatedRuns(RandomRuns):
         return replace(self, simulation_seconds=seconds, steps=steps)
 
 
-PlannedSearch: TypeAlias = ExhaustiveSearch | PlayedSchedules | RandomRuns
+type PlannedSearch = ExhaustiveSearch | PlayedSchedules | RandomRuns
 """One search of a plan."""
 
 

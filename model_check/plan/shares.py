@@ -6,8 +6,6 @@ the shipped libraries. Both keep every search, and play all known runs and scrip
 most bugs for their time.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from math import ceil, sqrt

@@ -7,18 +7,15 @@ searches speculatively, and report only if they were fruitless. The main process
 runs all others itself, so no result depends on the workers.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import Future
 from contextlib import ExitStack, closing, contextmanager
 from dataclasses import dataclass, field
 from functools import partial
-from typing import Any, Generic
+from typing import Any
 
 from model_check.findings.signature import Baseline
 from model_check.plan.execution import Workers
-from model_check.plan.results import CounterexampleT
 from model_check.plan.subject import Subject
 from model_check.plan.tasks import awaited, submitted
 from model_check.simulator.consequences.guides import ClusterShape, Guide, known_guides
@@ -28,7 +25,7 @@ from model_check.support.deadline import Deadline, enforced
 
 
 @dataclass(frozen=True)
-class ConsequenceSearchKey(Generic[CounterexampleT]):
+class ConsequenceSearchKey[CounterexampleT]:
     """All parameters of a `ConsequenceSearch`. Equal parameters give the same runs on one subject,
     so they are the key of a worker's result."""
 
@@ -87,7 +84,7 @@ class ConsequenceSearchKey(Generic[CounterexampleT]):
             yield search
 
 
-class SpeculativeSearches(Generic[CounterexampleT]):
+class SpeculativeSearches[CounterexampleT]:
     """Runs upcoming searches on the ``workers``, if there are any."""
 
     def __init__(
@@ -130,7 +127,7 @@ class SpeculativeSearches(Generic[CounterexampleT]):
         self.keep_busy(reserved=0)
 
 
-def _steps_if_fruitless(
+def _steps_if_fruitless[CounterexampleT](
     subject: Subject[CounterexampleT],
     planned: ConsequenceSearchKey[CounterexampleT],
     deadline: Deadline,

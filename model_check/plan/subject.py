@@ -16,15 +16,13 @@ The other methods are mostly hooks by which a subclass describes itself to the v
 search for consequences.
 """
 
-from __future__ import annotations
-
 import time
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import nullcontext
 from dataclasses import replace
 from functools import partial
-from typing import Any, Generic, NamedTuple, Self
+from typing import Any, NamedTuple, Self
 
 from model_check.adequacy import OF_SEARCH, Adequacy, adequacy
 from model_check.findings.conditions import LEADER_WITHOUT_VOTE
@@ -35,7 +33,7 @@ from model_check.kernel.monitor import TOTALITY
 from model_check.kernel.node import ExternalFailure
 from model_check.plan.claims import FindingClaims
 from model_check.plan.plan import plan_of, with_servers
-from model_check.plan.results import CounterexampleT, SearchFinding, SearchResult
+from model_check.plan.results import SearchFinding, SearchResult
 from model_check.plan.search import Depth, PlannedSearch, RandomRuns, SubjectKind, simulates_quorums
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.setup import NetworkName
@@ -73,7 +71,7 @@ class ObservedRun(NamedTuple):
     checker: RuleChecker
 
 
-class Subject(ABC, Generic[CounterexampleT]):
+class Subject[CounterexampleT](ABC):
     """The Raft under test. Workers get copies of it, which `learn_from` merges back."""
 
     kind: SubjectKind

@@ -7,31 +7,28 @@ rules. Otherwise this process repeats the task, as it does after any error. So n
 the workers.
 """
 
-from __future__ import annotations
-
 import pickle
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from concurrent.futures import BrokenExecutor, Future, wait
 from contextlib import closing, suppress
 from functools import partial
-from typing import Any, TypeAlias, TypeVar
+from typing import Any
 
 from model_check.plan.execution import POLL, Workers
 from model_check.plan.subject import Subject
 from model_check.support.deadline import Deadline
 from model_check.support.worker_processes import leaving_interrupts_to_the_parent
 
-_ResultT = TypeVar("_ResultT")
-SubjectTask: TypeAlias = Callable[[Subject[Any], Deadline], Iterable[_ResultT]]
+type SubjectTask[ResultT] = Callable[[Subject[Any], Deadline], Iterable[ResultT]]
 
 
-def results_in_order(
-    tasks: Sequence[SubjectTask[_ResultT]],
+def results_in_order[ResultT](
+    tasks: Sequence[SubjectTask[ResultT]],
     subject: Subject[Any],
     deadline: Deadline,
     workers: Workers | None,
-) -> Iterator[_ResultT]:
+) -> Iterator[ResultT]:
     """Yield the results of the first task, then those of the second, and so on.
 
     Raises:
@@ -53,9 +50,9 @@ def results_in_order(
         yield from _run(task, subject, deadline)
 
 
-def _run(
-    task: SubjectTask[_ResultT], subject: Subject[Any], deadline: Deadline
-) -> Iterator[_ResultT]:
+def _run[ResultT](
+    task: SubjectTask[ResultT], subject: Subject[Any], deadline: Deadline
+) -> Iterator[ResultT]:
     if subject.base is None:
         yield from task(subject, deadline)
         return
@@ -71,9 +68,9 @@ def _run_on_copy(task: SubjectTask[Any], subject: Subject[Any], deadline: Deadli
     return pickle.dumps(([*_run(task, subject, deadline)], subject))
 
 
-def submitted(
-    work: Callable[[Deadline], _ResultT], deadline: Deadline, workers: Workers
-) -> Future[_ResultT | None] | None:
+def submitted[ResultT](
+    work: Callable[[Deadline], ResultT], deadline: Deadline, workers: Workers
+) -> Future[ResultT | None] | None:
     """Give a copy of ``work`` to a worker, and return its future. Return None if a worker has died,
     or the classes of a user's file cannot be pickled."""
     end = None if deadline.left is None else time.time() + deadline.left
@@ -84,7 +81,9 @@ def submitted(
     return None
 
 
-def awaited(future: Future[_ResultT | None], while_waiting: Callable[[], None]) -> _ResultT | None:
+def awaited[ResultT](
+    future: Future[ResultT | None], while_waiting: Callable[[], None]
+) -> ResultT | None:
     """Wait for the result of `submitted` work. Return None if the work has failed or was stopped;
     the caller then repeats it, and so reports the error."""
     while not future.done():

@@ -8,20 +8,17 @@ if the reported run needs a restart and a variant has none, the finding does not
 The variant is then replayed and shortened, and becomes a finding with its own presumed bug.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 from itertools import islice
-from typing import TypeAlias
 
 from model_check.findings.conditions import unusual
 from model_check.findings.signature import Signature, covering
 from model_check.kernel.monitor import TOTALITY
 from model_check.plan.execution import Workers
-from model_check.plan.results import CounterexampleT, SearchFinding
+from model_check.plan.results import SearchFinding
 from model_check.plan.subject import Subject
 from model_check.plan.tasks import results_in_order
 from model_check.plan.verdict import PlanResult
@@ -35,11 +32,11 @@ MOST_ENTRIES = 8
 """The maximum number of variants of one rule that are shortened for a baseline."""
 
 
-_PlacedVariants: TypeAlias = list[tuple[int, VariantRun]]
+type _PlacedVariants = list[tuple[int, VariantRun]]
 """Variants, each paired with the position of its search in the plan."""
 
 
-def with_further_causes(
+def with_further_causes[CounterexampleT](
     result: PlanResult[CounterexampleT], deadline: Deadline, workers: Workers | None = None
 ) -> PlanResult[CounterexampleT]:
     """Return ``result`` with a finding for each further cause. A variant that needs fewer
@@ -74,7 +71,7 @@ def with_further_causes(
     return result
 
 
-def _findings_of_clause(
+def _findings_of_clause[CounterexampleT](
     variants: _PlacedVariants,
     reported: Sequence[Signature],
     subject: Subject[CounterexampleT],
@@ -92,11 +89,13 @@ def _findings_of_clause(
             yield position, finding
 
 
-def _causes_in(findings: Iterable[SearchFinding[CounterexampleT]]) -> list[Signature]:
+def _causes_in[CounterexampleT](
+    findings: Iterable[SearchFinding[CounterexampleT]],
+) -> list[Signature]:
     return [_cause_of(signature) for found in findings for signature in found.signatures.of_finding]
 
 
-def other_variants(
+def other_variants[CounterexampleT](
     result: PlanResult[CounterexampleT], deadline: Deadline
 ) -> Iterator[SearchFinding[CounterexampleT]]:
     """Yield a finding for each variant that no reported finding or earlier variant covers. A
@@ -138,7 +137,7 @@ def _may_have_own_cause(variant: VariantRun) -> bool:
     return is_unexplained and signature.violates != TOTALITY
 
 
-def _sorted_variants(result: PlanResult[CounterexampleT]) -> _PlacedVariants:
+def _sorted_variants[CounterexampleT](result: PlanResult[CounterexampleT]) -> _PlacedVariants:
     """Return all variants, the simplest first."""
     coverages = enumerate(search_result.coverage for search_result in result.results)
     found = [
@@ -150,7 +149,7 @@ def _sorted_variants(result: PlanResult[CounterexampleT]) -> _PlacedVariants:
     return sorted(found, key=lambda pair: pair[1].order)
 
 
-def _with_finding(
+def _with_finding[CounterexampleT](
     result: PlanResult[CounterexampleT], position: int, new: SearchFinding[CounterexampleT]
 ) -> PlanResult[CounterexampleT]:
     """Return ``result`` with ``new`` in the search at ``position``, minus the findings that it

@@ -18,14 +18,12 @@ Otherwise the check is *inconclusive*, and the result says why. That is also so 
 returns more kinds of failure than can be replayed, or a step of a user's core does not return.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
 from itertools import product
-from typing import Any, Generic, Literal, Self
+from typing import Any, Literal, Self
 
 from model_check.adequacy import Adequacy
 from model_check.findings.availability import AvailabilityLimit, distinct_limits
@@ -35,7 +33,7 @@ from model_check.findings.controls import Control, ControlResult, why_inconclusi
 from model_check.findings.grouping import ViolationGroup
 from model_check.plan.detection import Detection, detection
 from model_check.plan.plan import estimated_seconds
-from model_check.plan.results import CounterexampleT, SearchFinding, SearchResult
+from model_check.plan.results import SearchFinding, SearchResult
 from model_check.plan.search import DEPTHS, Depth, PlannedSearch, RandomRuns, SimulatedRuns
 from model_check.plan.subject import Subject
 from model_check.raft.bounds import ASYNC_DISK
@@ -74,7 +72,7 @@ _HIDDEN_CONTENTS = (
 
 
 @dataclass(frozen=True, kw_only=True)
-class PlanResult(Generic[CounterexampleT]):
+class PlanResult[CounterexampleT]:
     """The results of the searches so far, with their coverage, the work left and the verdict."""
 
     subject: Subject[CounterexampleT]

@@ -8,8 +8,6 @@ that steps need no timing of their own. If the same call is on the stack in two 
 `STEP_SECONDS` apart, the step is stuck.
 """
 
-from __future__ import annotations
-
 import signal
 from collections import deque
 from collections.abc import Iterator

@@ -5,15 +5,12 @@ A harmless bug mostly shows in the first steps of every run, and so ends a check
 ``--stop-at-first`` before a rarer, harmful bug can show. The searches here go on past each finding.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 
 from model_check.findings.consequence import CASCADING_VIOLATIONS, DATA_DAMAGE, Consequence
 from model_check.findings.stall import PROGRESS
 from model_check.kernel.monitor import TOTALITY
-from model_check.plan.results import CounterexampleT
 from model_check.plan.search import PlannedSearch, PlayedSchedules, RandomRuns, RivalRuns
 from model_check.plan.verdict import PlanResult
 from model_check.support.deadline import Deadline
@@ -26,7 +23,7 @@ its consequences and then for a worse bug. With less, the worse bug comes first.
 _GRAVE = frozenset({*DATA_DAMAGE, *CASCADING_VIOLATIONS})
 
 
-def with_worse_bugs(
+def with_worse_bugs[CounterexampleT](
     result: PlanResult[CounterexampleT],
     analysed: Callable[[PlanResult[CounterexampleT]], PlanResult[CounterexampleT]],
     deadline: Deadline,
@@ -56,7 +53,7 @@ def _is_short_of_time(deadline: Deadline) -> bool:
     return deadline.left < AMPLE_TIME * (deadline.seconds - deadline.left)
 
 
-def _has_grave_finding(result: PlanResult[CounterexampleT]) -> bool:
+def _has_grave_finding[CounterexampleT](result: PlanResult[CounterexampleT]) -> bool:
     names = (finding.names[0] for finding in result.search_findings)
     return any(name in _GRAVE or name in (TOTALITY, PROGRESS) for name in names)
 
@@ -69,7 +66,7 @@ def _is_grave(consequence: Consequence) -> bool:
     )
 
 
-def _with_further_findings(
+def _with_further_findings[CounterexampleT](
     result: PlanResult[CounterexampleT], deadline: Deadline
 ) -> PlanResult[CounterexampleT]:
     """Return ``result`` with the new findings of `_short_searches`, up to the first with a
@@ -89,7 +86,7 @@ def _with_further_findings(
     return result
 
 
-def _short_searches(result: PlanResult[CounterexampleT]) -> list[PlannedSearch]:
+def _short_searches[CounterexampleT](result: PlanResult[CounterexampleT]) -> list[PlannedSearch]:
     """Return the unfinished searches of ``quick`` that follow scripts, and its first random one."""
     finished = [done.search for done in result.results if done.is_done]
     prepared = [

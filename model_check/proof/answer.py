@@ -7,8 +7,6 @@ A *theory* has the invariants and rules that the proof may use, and yields *obli
 for a solver to prove. The *extended* theory adds asynchronous disks and membership changes.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace

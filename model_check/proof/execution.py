@@ -11,8 +11,6 @@ the things that networks and servers may do besides:
 - S2 answers a read once S1 has answered a round. S3 refuses a read.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from typing import Any

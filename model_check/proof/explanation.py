@@ -7,8 +7,6 @@ rule, z3 may find a small counterexample. `answer` calls this module to print th
 and messages. In z3's model, each server, entry or message is just a number.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from functools import partial

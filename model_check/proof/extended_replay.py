@@ -9,8 +9,6 @@ replay shows that such servers satisfy the hypotheses of the proof, and that its
 theirs; or, if they break a rule, which invariant is lost.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cache, cached_property

@@ -6,8 +6,6 @@ changes, whose steps are a few *actions*. That would be empty if no run could ta
 action. ``raft-ref prove`` then repeats its steps in the abstract model.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import replace
 

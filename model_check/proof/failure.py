@@ -4,8 +4,6 @@ A solver takes half a minute to give up on a false obligation, but finds a finit
 a second. So the obligations whose stored proof needs something that is left out come first.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Sequence
 from contextlib import suppress
 from time import monotonic

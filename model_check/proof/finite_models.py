@@ -8,14 +8,11 @@ From contradictory hypotheses, everything would be proved. So for each action, t
 in which all invariants hold and the action is taken (`is_possible`).
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Collection, Iterable, Iterator
 from dataclasses import dataclass, replace
 from itertools import product
 from time import monotonic
-from typing import TypeAlias
 
 from model_check.proof.prove import unsat_core
 from model_check.proof.solvers import Z3Model, model
@@ -39,7 +36,7 @@ from spec.proof.vocabulary import (
     source,
 )
 
-AnyTheory: TypeAlias = Theory | ExtendedTheory
+type AnyTheory = Theory | ExtendedTheory
 
 DOMAINS = (
     FiniteDomains(max_number=1, entries=1, messages=1),

@@ -7,15 +7,13 @@ Solvers are erratic on quantified formulas, so each obligation gets several atte
 It ends as ``proved`` or ``unknown``.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Collection, Iterable, Iterator
 from concurrent.futures import Future, wait
 from dataclasses import dataclass
 from importlib.resources import files
 from time import monotonic
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from model_check.proof.solvers import Attempt, SolverName, is_proved
 from model_check.support.deadline import Deadline, enforced
@@ -23,7 +21,7 @@ from model_check.support.worker_processes import leaving_interrupts_to_the_paren
 from spec.proof.induction import Obligation, ObligationKind
 from spec.proof.logic.smtlib import script
 
-ProofVerdict: TypeAlias = Literal["proved", "unknown"]
+type ProofVerdict = Literal["proved", "unknown"]
 
 
 @dataclass(frozen=True, slots=True)

@@ -9,8 +9,6 @@ shows that the hypotheses do not contradict each other on the way to a commit, a
 read.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cache

@@ -1,7 +1,5 @@
 """The reports of ``raft-ref prove`` and ``raft-ref prove satisfiable``."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Annotated, Literal
 

@@ -4,16 +4,14 @@ They are an optional dependency (``raft-ref[proof]``), imported here alone. Only
 ``unsat`` counts as a proof. Any other answer means *unknown*: with quantifiers over integers, a
 solver that finds no proof has not shown that there is none."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from hashlib import sha256
 from importlib.util import find_spec
 from itertools import count, takewhile
-from typing import Any, Literal, TypeAlias
+from typing import Any, Literal
 
-SolverName: TypeAlias = Literal["cvc5", "z3"]
+type SolverName = Literal["cvc5", "z3"]
 SOLVER_NAMES: tuple[SolverName, ...] = ("z3", "cvc5")
 
 UNITS_PER_MILLISECOND: dict[SolverName, int] = {"z3": 2_000, "cvc5": 250}

@@ -5,8 +5,6 @@ index in too small an integer. `aged` gives a server of raft-ref's own Raft such
 `age_of` recognises one in the initial states of any implementation.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 

@@ -6,12 +6,10 @@ only the events that stay within them. Each field is also an option of ``raft-re
 ``--max-term``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Mapping
 from dataclasses import dataclass
 from itertools import combinations
-from typing import Any, Literal, TypeAlias, get_args
+from typing import Any, Literal, get_args
 
 from model_check.kernel.option import check_least, option, options_of
 from model_check.raft.counts import count_limits
@@ -28,11 +26,11 @@ from spec.milestones import FIGURE_8, RaftMilestone, milestones_of
 from spec.monitor.checker import RuleChecker
 from spec.property_forms import Limit, Property
 
-DiskKind: TypeAlias = Literal["sync", "async"]
-ReadKind: TypeAlias = Literal["none", "index", "lease"]
-MembershipKind: TypeAlias = Literal["none", "single", "joint", "both"]
-Effective: TypeAlias = Literal["append", "apply"]
-ClockKind: TypeAlias = Literal["assumed", "arbitrary"]
+DiskKind = Literal["sync", "async"]
+ReadKind = Literal["none", "index", "lease"]
+MembershipKind = Literal["none", "single", "joint", "both"]
+Effective = Literal["append", "apply"]
+ClockKind = Literal["assumed", "arbitrary"]
 
 ASYNC_DISK = "async_disk"
 """Names asynchronous disks where features are chosen. It is no field of `Config`."""

@@ -5,11 +5,8 @@ engine of `model_check.kernel` explore it. The engines work on tables of numbers
 counterexample is replayed on the real step function before it is returned.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, replace
-from typing import TypeAlias
 
 from model_check.kernel.counterexample import Replay, replay, replayed
 from model_check.kernel.explore import UNLIMITED, Budget, Exploration, Figures, ignore
@@ -23,7 +20,7 @@ from raft_ref.support.systems import require
 
 __all__ = ["CheckResult", "Means", "RaftReplay", "Setup", "check", "explore_system"]
 
-RaftReplay: TypeAlias = Replay[NodeState, ServerEvent, Output, Message]
+type RaftReplay = Replay[NodeState, ServerEvent, Output, Message]
 
 
 @dataclass(frozen=True, slots=True)

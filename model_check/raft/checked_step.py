@@ -4,8 +4,6 @@ Otherwise a wrong result would fail somewhere in the checker, far from its cause
 user's core only through `checked_step`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 

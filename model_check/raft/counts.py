@@ -5,8 +5,6 @@ restart. `count_limits` turns each such field of a `Bounds` into a `Limit`, whic
 counts along every run. A field that is None sets no limit.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable
 from functools import partial
 

@@ -5,11 +5,8 @@ They become test vectors, and are played on other implementations. A *local step
 server in some state. Steps that differ only by renaming servers and commands count as one.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
-from typing import TypeAlias
 
 from model_check.kernel.engine.first_uses import FirstUse, first_uses
 from model_check.kernel.engine.prepared import prepare
@@ -25,8 +22,8 @@ from model_check.raft.system import RaftAction, RaftNode, raft_system
 from model_check.support.deadline import Deadline
 from raft_ref import Event, Message, NodeId, NodeState
 
-CoreStep: TypeAlias = tuple[NodeId, NodeState, Event]
-RaftState: TypeAlias = State[NodeState, tuple[Message, ...], Memory]
+type CoreStep = tuple[NodeId, NodeState, Event]
+type RaftState = State[NodeState, tuple[Message, ...], Memory]
 
 
 def cover(

@@ -14,8 +14,6 @@ code that sends, saves or shows events needs to tell them apart.
 (True, False, 'Stop')
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from functools import cache

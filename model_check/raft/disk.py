@@ -17,16 +17,14 @@ Properties see other outputs than messages, such as an applied entry, when they 
 they leave. So the properties also hold of servers that apply entries ahead of their own disk.
 """
 
-from __future__ import annotations
-
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Hashable, Iterable, Iterator
 from dataclasses import replace
 from operator import attrgetter
 from typing import Any, cast
 
 from model_check.kernel.monitor import Memory, PropertyMonitor
-from model_check.kernel.network import Network, Q
-from model_check.kernel.node import M, Node, Outcome, T
+from model_check.kernel.network import Network
+from model_check.kernel.node import Node, Outcome
 from model_check.kernel.system import System
 from model_check.raft.bounds import Bounds
 from model_check.raft.system import RaftNode
@@ -150,7 +148,7 @@ class DiskNode(Node[NodeState, ServerEvent, Output, Message]):
     def renamings(self) -> Iterable[Renaming]:
         return self._node.renamings()
 
-    def rename(self, value: T, renaming: Renaming) -> T:
+    def rename[T](self, value: T, renaming: Renaming) -> T:
         if isinstance(value, DiskState):
             server, own = _parts(value)
             renamed = self._ordered(self._node.rename(own, renaming))
@@ -158,7 +156,7 @@ class DiskNode(Node[NodeState, ServerEvent, Output, Message]):
         return self._node.rename(value, renaming)
 
 
-class DiskMonitor(PropertyMonitor[NodeState, ServerEvent, Output, M]):
+class DiskMonitor[M: Hashable](PropertyMonitor[NodeState, ServerEvent, Output, M]):
     """Shows properties a restart as a step from the durable state.
 
     What was not durable is lost in the crash. No output had promised it, so no property forbids
@@ -171,7 +169,7 @@ class DiskMonitor(PropertyMonitor[NodeState, ServerEvent, Output, M]):
         return from_durable_state(step)
 
 
-def with_disks(
+def with_disks[Q: Hashable](
     node: RaftNode, network: Network[Message, Q]
 ) -> Node[NodeState, ServerEvent, Output, Message]:
     """The servers of ``node`` with the disks that its bounds say, to be put on ``network``."""
@@ -193,7 +191,7 @@ def monitor_of(
     return kind((*properties, *bounds.assumptions), milestones, bounds.limits)
 
 
-def disk_system(
+def disk_system[Q: Hashable](
     node: RaftNode, network: Network[Message, Q], properties: Iterable[Property]
 ) -> System[NodeState, ServerEvent, Output, Message, Q, Memory]:
     """The servers of ``node`` with disks, within its bounds, on ``network``."""

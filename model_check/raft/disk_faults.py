@@ -11,8 +11,6 @@ See ``spec/formats/adapter_disk_faults.md``.
 'will get an error from a sync that takes effect, once 1 more has succeeded'
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from typing import Literal, NamedTuple
 

@@ -5,8 +5,6 @@ So if a check ends with a broken rule, and a fallback makes that run legal (*cle
 is repeated with that fallback allowed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from functools import partial

@@ -6,8 +6,6 @@ declares this feature is searched with that bound. Most features have a Boolean 
 name, a *switch*, and need no entry here.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Mapping
 from typing import Any
 

@@ -4,8 +4,6 @@ A search must not resume from states that other code has produced. With a digest
 message can also say which file has changed.
 """
 
-from __future__ import annotations
-
 import hashlib
 from importlib.util import find_spec
 from pathlib import Path

@@ -4,8 +4,6 @@ An action is an event at a server, or the delivery or loss of a message. The rep
 ``raft-ref check`` and the stored runs (`runs`) have this form, so that a run can be replayed.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from model_check.kernel.actions import Deliver, Lose, Occur

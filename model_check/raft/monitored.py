@@ -13,18 +13,16 @@ at one server, and for the servers, every run on `once` or `fifo` is a run on `r
 message that arrives was sent before, so it may arrive there, too.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterable, Iterator
 from dataclasses import dataclass, fields, replace
 from operator import attrgetter
-from typing import TypeVar, cast
+from typing import cast
 
 from model_check.kernel.actions import Deliver, Lose, Occur
 from model_check.kernel.counterexample import Moment
 from model_check.kernel.monitor import Memory
-from model_check.kernel.network import Network, Q
-from model_check.kernel.node import M, Node, Outcome, T
+from model_check.kernel.network import Network
+from model_check.kernel.node import Node, Outcome
 from model_check.kernel.system import System
 from model_check.raft.disk import monitor_of, with_disks
 from model_check.raft.system import RaftNode
@@ -46,11 +44,9 @@ from spec.observation.extensions.disk import ExtendedState, disk_of
 from spec.observation.monitor_state import MonitorState, updated_evidence
 from spec.observation.observed_step import ObservedStep, observe
 from spec.properties import RaftStep
-from spec.property_forms import E, O, Property, Renaming, S, Step, StepProperty
+from spec.property_forms import Property, Renaming, Step, StepProperty
 from spec.renaming import rename
 from spec.rule_forms import Mismatch, NotDecidable, Rule
-
-X = TypeVar("X", bound=Hashable)
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,7 +67,7 @@ _monitored: Callable[..., MonitoredState] = MonitoredState
 _fields_of = attrgetter(*(field.name for field in fields(NodeState) if not field.kw_only))
 
 
-class MonitoredNode(Node[NodeState, E, O, M]):
+class MonitoredNode[E: Hashable, O: Hashable, M: Hashable](Node[NodeState, E, O, M]):
     """The servers of ``node``, each with a monitor."""
 
     def __init__(
@@ -169,7 +165,7 @@ class MonitoredNode(Node[NodeState, E, O, M]):
     def renamings(self) -> Iterable[Renaming]:
         return self._node.renamings()
 
-    def rename(self, value: T, renaming: Renaming) -> T:
+    def rename[T](self, value: T, renaming: Renaming) -> T:
         if isinstance(value, MonitoredState):
             server = self._node.rename(value.server, renaming)
             return cast(T, monitored(server, rename(value.evidence, renaming)))
@@ -242,7 +238,7 @@ def rule_properties(servers: int, checker: RuleChecker = STRICT) -> tuple[RulePr
     return tuple(RuleProperty(rule, of_steps) for rule in checker.rules)
 
 
-def monitored_system(
+def monitored_system[Q: Hashable](
     node: RaftNode,
     network: Network[Message, Q],
     properties: Iterable[Property],
@@ -273,7 +269,9 @@ def core_steps(
                 yield None
 
 
-def step_of(moment: Moment[S, E, O, M], event: X) -> Step[S, X, O]:
+def step_of[X: Hashable, S: Hashable, E: Hashable, O: Hashable, M: Hashable](
+    moment: Moment[S, E, O, M], event: X
+) -> Step[S, X, O]:
     """The step of a moment in which a server took part, with ``event`` in place of the event."""
     assert moment.node is not None
     assert moment.before is not None

@@ -10,17 +10,15 @@ evidence never forbids anything, so a server with more evidence simulates one wi
 can use that to deliver evidence at once (`model_check.kernel.engine.layout.EAGER`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable, Iterator
 from dataclasses import dataclass
-from typing import TypeAlias, cast
+from typing import cast
 
 from model_check.kernel.actions import Occur
 from model_check.kernel.counterexample import Moment, Replay
 from model_check.kernel.monitor import Memory, PropertyMonitor
 from model_check.kernel.network import Network, Replayable
-from model_check.kernel.node import Node, Outcome, T
+from model_check.kernel.node import Node, Outcome
 from model_check.kernel.system import System
 from model_check.raft.disk import DiskMonitor
 from model_check.raft.monitored import MonitoredState, monitored, step_of
@@ -58,11 +56,9 @@ class Forged:
         return self.message.destination
 
 
-MessageOrForged: TypeAlias = Message | Forged
-MostGeneralRun: TypeAlias = Replay[NodeState, ServerEvent, Output, MessageOrForged]
-MostGeneralSystem: TypeAlias = System[
-    NodeState, ServerEvent, Output, MessageOrForged, Hashable, Memory
-]
+type MessageOrForged = Message | Forged
+type MostGeneralRun = Replay[NodeState, ServerEvent, Output, MessageOrForged]
+type MostGeneralSystem = System[NodeState, ServerEvent, Output, MessageOrForged, Hashable, Memory]
 
 
 class MostGeneralNode(Node[NodeState, ServerEvent, Output, MessageOrForged]):
@@ -140,7 +136,7 @@ class MostGeneralNode(Node[NodeState, ServerEvent, Output, MessageOrForged]):
         server = own.server.server if isinstance(own.server, DiskState) else own.server
         return MonitorState(node, self._members, server, own.evidence, disk)
 
-    def rename(self, value: T, renaming: Renaming) -> T:
+    def rename[T](self, value: T, renaming: Renaming) -> T:
         return rename(value, renaming)
 
 

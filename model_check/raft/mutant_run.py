@@ -5,12 +5,10 @@
 must find none of Figure 3.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 from dataclasses import dataclass, replace
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from model_check.kernel.explore import UNLIMITED, Budget, Figures, ignore
 from model_check.kernel.means import Means
@@ -20,7 +18,7 @@ from model_check.raft.mutants.mutant import PRIMARY, Mutant
 from spec.monitor.run import RuleViolation, rule_violations
 from spec.properties import PROPERTY_NAMES
 
-MutantVerdict: TypeAlias = Literal["killed", "survived", "equivalent", "control", "inconclusive"]
+type MutantVerdict = Literal["killed", "survived", "equivalent", "control", "inconclusive"]
 """`killed`: it violates a property. `survived`: it violates none within the bounds. `equivalent`
 and `control`: as expected, it violates none of Figure 3. `inconclusive`: a limit ended the search.
 """

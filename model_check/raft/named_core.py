@@ -8,8 +8,6 @@ Reports, schedules, tests and the explorer's addresses all carry it, as the valu
 `model_check.raft.own_core` does.
 """
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Mapping
 from pathlib import Path

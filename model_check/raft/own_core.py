@@ -33,8 +33,6 @@ and name it::
     raft-ref check --core my_raft:step --restarts
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Iterator, Mapping

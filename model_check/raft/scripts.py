@@ -5,8 +5,6 @@ Some bugs need so many elections that a search of all runs would never get there
 still tries every order of the messages between them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Mapping, Sequence
 from functools import partial
 

@@ -14,11 +14,9 @@ needs a row in `model_check.kernel.means`. To add a network:
    ``raft_ref/testing/conformance.py``, ``spec/tla/raft.tla`` and ``docs/reference/bounds.md``.
 """
 
-from __future__ import annotations
-
 from dataclasses import asdict, dataclass, fields, replace
 from functools import partial
-from typing import Literal, TypeAlias, cast, get_args
+from typing import Literal, cast, get_args
 
 from model_check.kernel.network import Fifo, Once, Replayable
 from model_check.kernel.option import check_least, option, options_of
@@ -40,7 +38,7 @@ from spec.properties.key_value.properties import store_properties
 from spec.property_forms import Property
 from spec.rules import RULES_BY_ID
 
-NetworkName: TypeAlias = Literal["replayable", "once", "fifo"]
+NetworkName = Literal["replayable", "once", "fifo"]
 
 
 NETWORK_NAMES: tuple[NetworkName, ...] = get_args(NetworkName)

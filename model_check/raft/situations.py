@@ -12,12 +12,10 @@ A situation depends only on the state before a step and on its event. So it is k
 is taken, and means the same for every implementation.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable
 from functools import cache, lru_cache
 from itertools import compress
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from raft_ref import (
     AppendEntries,
@@ -70,7 +68,7 @@ class Situation(NamedTuple):
         return self[:4] == other[:4] and {*self.pending} >= {*other.pending}
 
 
-Detailed: TypeAlias = tuple[Situation, tuple[Hashable, ...]]
+type Detailed = tuple[Situation, tuple[Hashable, ...]]
 """A situation with the finer distinctions of `model_check.simulator.details`."""
 
 

@@ -6,16 +6,14 @@ of that form, a *core*. Its events are the timeouts, requests and restarts that 
 messages can no longer have an effect. `raft_system` adds a network and the properties.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterable, Iterator
 from contextlib import AbstractContextManager, nullcontext
-from typing import TypeAlias, assert_never
+from typing import assert_never
 
 from model_check.kernel.actions import Action
 from model_check.kernel.monitor import Memory, PropertyMonitor
-from model_check.kernel.network import Network, Q
-from model_check.kernel.node import Equivalence, Node, Outcome, T
+from model_check.kernel.network import Network
+from model_check.kernel.node import Equivalence, Node, Outcome
 from model_check.kernel.system import System
 from model_check.raft.age import ClusterAge, aged
 from model_check.raft.bounds import Bounds
@@ -70,14 +68,14 @@ from spec.properties import PROPERTIES
 from spec.property_forms import Property, Renaming
 from spec.renaming import rename
 
-RaftAction: TypeAlias = Action[Event, Message]
-AnyDiskAction: TypeAlias = Action[ServerEvent, Message]
+type RaftAction = Action[Event, Message]
+type AnyDiskAction = Action[ServerEvent, Message]
 """An action of a `RaftSystem`."""
-RaftOutcome: TypeAlias = Outcome[NodeState, Output, Message]
-RaftNetwork: TypeAlias = Network[Message, Hashable]
-RaftSystem: TypeAlias = System[NodeState, ServerEvent, Output, Message, Hashable, Memory]
+type RaftOutcome = Outcome[NodeState, Output, Message]
+type RaftNetwork = Network[Message, Hashable]
+type RaftSystem = System[NodeState, ServerEvent, Output, Message, Hashable, Memory]
 """Servers with any disk."""
-StepFunction: TypeAlias = Callable[[Config, NodeState, Event], Transition]
+type StepFunction = Callable[[Config, NodeState, Event], Transition]
 """A core: a function like `raft_ref.step`."""
 
 
@@ -299,7 +297,7 @@ class RaftNode(Node[NodeState, Event, Output, Message]):
             and all(renaming.node(server) == server for server in scripted)
         )
 
-    def rename(self, value: T, renaming: Renaming) -> T:
+    def rename[T](self, value: T, renaming: Renaming) -> T:
         return rename(value, renaming)
 
 
@@ -318,7 +316,7 @@ def _is_known(reply: AppendEntriesReply, role: Role) -> bool:
             assert_never(role)
 
 
-def raft_system(
+def raft_system[Q: Hashable](
     node: RaftNode, network: Network[Message, Q], properties: Iterable[Property] = PROPERTIES
 ) -> System[NodeState, Event, Output, Message, Q, Memory]:
     """The servers of ``node``, within its bounds, on ``network``, with ``properties`` to check."""

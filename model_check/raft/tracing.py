@@ -5,8 +5,6 @@ A *core* is a Raft that is a pure Python step function. `traced` notes the lines
 without the checker's frames. No verdict depends on the lines.
 """
 
-from __future__ import annotations
-
 import sys
 import sysconfig
 from collections.abc import Callable, Iterable, Iterator
@@ -16,15 +14,14 @@ from functools import cache
 from pathlib import Path
 from traceback import TracebackException, walk_stack
 from types import FrameType
-from typing import Any, NamedTuple, TypeAlias, TypeVar
+from typing import Any, NamedTuple
 
 import raft_ref
 from raft_ref.support.packages import is_installed
 
-_R = TypeVar("_R")
-Line: TypeAlias = tuple[str, int]
+type Line = tuple[str, int]
 """A file as Python names it, and the number of a line."""
-Lines: TypeAlias = dict[Line, None]
+type Lines = dict[Line, None]
 """Lines, each once, in the order in which they have first run."""
 
 MOST_LINES = 100_000
@@ -83,12 +80,12 @@ class TooManyLines(Exception):
     """A traced call does not seem to end."""
 
 
-def traced(
-    call: Callable[[], _R],
+def traced[R](
+    call: Callable[[], R],
     lines: Lines,
     most: int = MOST_LINES,
     on_return: Callable[[FrameType], None] | None = None,
-) -> _R:
+) -> R:
     """Return the result of ``call``, and add the lines that it runs to ``lines``. ``on_return``
     gets the frame of each function that ends.
 

@@ -6,10 +6,8 @@ For example, no search with a single term can violate Leader Completeness. Each 
 suggest the options that would reach the others.
 """
 
-from __future__ import annotations
-
 import json
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Hashable, Iterable, Mapping
 from dataclasses import replace
 from itertools import chain
 from pathlib import Path
@@ -24,11 +22,10 @@ from model_check.adequacy import (
     adequacy,
 )
 from model_check.kernel.explore import Exploration
-from model_check.kernel.node import M
 from model_check.raft.bounds import Bounds
 from model_check.raft.setup import Setup
 from spec.properties import ALL_PROPERTIES
-from spec.property_forms import E, Property
+from spec.property_forms import Property
 
 NO_LEADER = "no leader was elected"
 NO_COMMIT = "no entry was committed"
@@ -125,7 +122,9 @@ def _options(bounds: Bounds, needed: Mapping[str, object]) -> str:
     )
 
 
-def vacuous(properties: Iterable[Property], found: Exploration[E, M]) -> dict[str, tuple[str, ...]]:
+def vacuous[E: Hashable, M: Hashable](
+    properties: Iterable[Property], found: Exploration[E, M]
+) -> dict[str, tuple[str, ...]]:
     """The properties that nothing could have broken, each with the milestones that were missing."""
     if found.verdict == "violated":
         return {}

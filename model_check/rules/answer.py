@@ -5,8 +5,6 @@ They explore the *most general server*, which does anything that the rules allow
 Each answer has a table with a row for each search.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 

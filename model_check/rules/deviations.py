@@ -10,12 +10,10 @@ and who may stand in each term.
 unsafe only in combination.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from functools import partial
-from typing import Literal, TypeAlias, cast
+from typing import Literal, cast
 
 from model_check.kernel.explore import UNLIMITED, Budget, Figures, ignore
 from model_check.raft.monitored import StepChecker
@@ -32,7 +30,7 @@ from spec.property_forms import Milestone
 from spec.rule_forms import Mismatch, Rule
 from spec.rules.commit import commit_current_term
 
-DeviationVerdict: TypeAlias = Literal["holds", "violated", "inconclusive"]
+type DeviationVerdict = Literal["holds", "violated", "inconclusive"]
 
 _FOR_EVERY_PROFILE = (
     SearchScope(restarts=False),

@@ -5,8 +5,6 @@ property is violated. `general_finding` makes the steps of that run, each with i
 new state.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 
 from model_check.findings.severity import severity_of

@@ -6,8 +6,6 @@ that the rules allow, is explored without each rule in turn. ``raft-ref rules me
 the table of the results.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 

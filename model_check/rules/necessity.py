@@ -17,12 +17,10 @@ which is itself a rule; or a property of snapshots or reads. All searches use th
 `replayable`, and are complete within their scope.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, fields, replace
 from itertools import product
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from model_check.kernel.counterexample import replayed
 from model_check.kernel.explore import UNLIMITED, Budget, Exploration, Figures, ignore
@@ -36,7 +34,7 @@ from spec.properties import PROPERTY_NAMES, properties_of
 from spec.property_forms import Milestone, Property
 from spec.rule_forms import Rule
 
-Need: TypeAlias = Literal["needed", "redundant", "inconclusive"]
+type Need = Literal["needed", "redundant", "inconclusive"]
 """`needed`: a property breaks without the rule. `redundant`: nothing breaks within the
 scopes that were searched. `inconclusive`: a budget ran out first."""
 

@@ -5,8 +5,6 @@ second has the results of exploring the *most general server*, which does anythi
 allow. The docstrings of the classes and their fields become the descriptions in the JSON schemas.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Annotated, Literal
 

@@ -5,8 +5,6 @@ run may take minutes, so its actions are stored (`model_check.raft.runs`). They 
 here, so that the output never shows a step that today's rules forbid.
 """
 
-from __future__ import annotations
-
 from model_check.kernel.counterexample import replay
 from model_check.raft.most_general import MostGeneralRun, most_general_system
 from model_check.raft.runs.replays import stale

@@ -5,8 +5,6 @@ set of safe deviations from the rules, as a known library has them. Nothing is s
 need for each rule comes from the record in `model_check.rules.necessity`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from model_check.explain.statements import describe_exercised

@@ -11,11 +11,8 @@ or any earlier term, so a new cluster is also tried after a *prelude* of ordinar
 it these.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import fields, replace
-from typing import Generic
 
 from model_check.kernel.shortening import first_success
 from model_check.raft.age import ClusterAge
@@ -23,7 +20,7 @@ from model_check.simulator.ages import distance, younger
 from model_check.simulator.healing.phase import with_phase_of
 from model_check.simulator.move_removal import kind_of_message, moves_before_healing
 from model_check.simulator.run import Run, RunMove, SentMessage
-from model_check.simulator.servers import MessageT
+from model_check.simulator.servers import RoutedMessage
 from model_check.simulator.stabilize import stabilizing, take_moves
 from raft_ref import (
     ClientRequest,
@@ -44,7 +41,7 @@ PRELUDE = 60
 """The maximum length of the prelude, in moves per server."""
 
 
-class AgeReduction(Generic[MessageT]):
+class AgeReduction[MessageT: RoutedMessage]:
     """Replays runs at lower ages. An attempt returns a run with the same violation, or None.
 
     ``before_each`` is called before each move, and may raise an exception.
@@ -107,7 +104,7 @@ class AgeReduction(Generic[MessageT]):
         return run if run.can_replace(old) else None
 
 
-def _later_starts(
+def _later_starts[MessageT: RoutedMessage](
     run: Run[MessageT], age: ClusterAge
 ) -> Iterator[tuple[ClusterAge, Collection[int]]]:
     """Ages nearer to the boundary, each with the positions of moves that it may make unnecessary.
@@ -135,7 +132,9 @@ def _later_starts(
         yield from ((later, without) for without in (requests[:gain], ()))
 
 
-def _prelude(run: Run[MessageT], old: Run[MessageT]) -> Iterator[RunMove[MessageT]]:
+def _prelude[MessageT: RoutedMessage](
+    run: Run[MessageT], old: Run[MessageT]
+) -> Iterator[RunMove[MessageT]]:
     """The moves that make new servers resemble the start of ``old``: an election, a snapshot if
     ``old`` starts with one, and a restart of every server."""
     has_snapshot = old.servers.initial[0].log.base != run.states[0].log.base
@@ -159,7 +158,7 @@ def _prelude(run: Run[MessageT], old: Run[MessageT]) -> Iterator[RunMove[Message
         yield from settled(node, Restart(), ContactLost())
 
 
-def _shifted_moves(
+def _shifted_moves[MessageT: RoutedMessage](
     run: Run[MessageT], old: Run[MessageT], without: Collection[int]
 ) -> Iterator[RunMove[MessageT]]:
     """The moves of ``old`` from the present states of ``run``, as far as they are possible. Terms
@@ -178,7 +177,7 @@ def _shifted_moves(
                 sent[position] = run.sent
 
 
-def _counterparts(
+def _counterparts[MessageT: RoutedMessage](
     run: Run[MessageT],
     move: RunMove[MessageT],
     sent: dict[int, Sequence[SentMessage[MessageT]]],
@@ -215,7 +214,7 @@ def _counterparts(
             yield RunMove(node, None, closest, is_loss)
 
 
-def _matching_fields(
+def _matching_fields[MessageT: RoutedMessage](
     new: SentMessage[MessageT], old: SentMessage[MessageT], shifts: Collection[int]
 ) -> int:
     """Count the fields in which two messages of one kind are equal, or differ by a shift."""

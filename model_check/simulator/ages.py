@@ -17,8 +17,6 @@ simplified by trying a new cluster, and then the boundaries from the lowest up. 
 if the implementation refuses that.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from functools import lru_cache

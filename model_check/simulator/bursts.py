@@ -5,8 +5,6 @@ shortening of a counterexample treats the burst as a unit, and output folds it i
 `bursts_in` finds bursts among actions, and `counted_texts` among lines of text.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, NamedTuple

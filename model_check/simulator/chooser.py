@@ -6,19 +6,17 @@ looks at the `Run` so far and proposes further moves, at random or by a script. 
 in `model_check.simulator.choosers`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
-from typing import Protocol, TypeAlias
+from typing import Protocol
 
 from model_check.simulator.run import Run, RunMove
-from model_check.simulator.servers import MessageT
+from model_check.simulator.servers import RoutedMessage
 
-ChosenMoves: TypeAlias = Iterator[RunMove[MessageT]]
+type ChosenMoves[MessageT: RoutedMessage] = Iterator[RunMove[MessageT]]
 """Moves that are computed lazily from the run's state. Take each before asking for the next."""
 
 
-class Chooser(Protocol[MessageT]):
+class Chooser[MessageT: RoutedMessage](Protocol):
     """Proposes the moves of one run, but does not execute them. A seed determines the moves.
 
     Its caller owns the loop, the budget and the verdict, as in

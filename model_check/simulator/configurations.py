@@ -4,8 +4,6 @@ A configuration (`Members`) has voters and learners. During joint consensus it a
 voters, those of the old configuration.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Collection, Sequence
 from dataclasses import replace

@@ -6,8 +6,6 @@ restart, and must notice a second leader of the term and another entry at a comm
 stale read, it is shown a real read with the answer from before the first write.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, cast

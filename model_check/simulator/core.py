@@ -5,8 +5,6 @@ so on), since one feature can hide the bugs of another. Runs also draw batch siz
 `Bounds` value, here also called a *shape*, holds the cluster's sizes and features.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace

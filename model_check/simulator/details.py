@@ -16,8 +16,6 @@ reads: the last round ``sent``, and the last that a quorum has ``confirmed``. `u
 why a log lacks an entry, or an empty string.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator, Sequence
 
 from model_check.raft.situations import end_of, unmatched

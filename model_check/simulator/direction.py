@@ -5,8 +5,6 @@ followers pull, perhaps only the answer to a fetch does. Adapters report neither
 the direction, and an adapter may even present a fetch as an AppendEntriesReply.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from raft_ref import (

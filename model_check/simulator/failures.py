@@ -8,8 +8,6 @@ The label of a failure is `TOTALITY`, optionally with a colon and the kind of fa
 a stall is `PROGRESS`, a colon and its symptom.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from model_check.findings.crashes import HANG_KEY, failure_key

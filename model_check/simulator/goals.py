@@ -10,15 +10,13 @@ An election is `start_election`, followed by `ask`, or by `canvass` to leave the
 `replicate`, `commit` and `inform` are the goals for logs. All of them build on `exchange`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterator, Sequence
 from functools import partial
-from typing import Any, Generic
+from typing import Any
 
 from model_check.simulator.direction import ELECTION_MESSAGES as ELECTION_MESSAGES
 from model_check.simulator.run import Run, RunMove, SentMessage, delivery_of, loss_of
-from model_check.simulator.servers import MessageT
+from model_check.simulator.servers import RoutedMessage
 from model_check.simulator.stabilize import Stabilized, background_work, never, take_moves
 from raft_ref import (
     AppendEntries,
@@ -73,7 +71,7 @@ def holds(log: Log, other: Log, index: Index) -> bool:
     return log.term_at(index) == other.term_at(index)
 
 
-class GoalDriver(Generic[MessageT]):
+class GoalDriver[MessageT: RoutedMessage]:
     """Takes moves on ``run`` through ``take``. A goal that is out of reach is given up silently.
 
     The ``slow`` servers complete a write, or apply an entry, only when a goal needs it.

@@ -9,22 +9,19 @@ A *link* is a pair of sender and receiver. There are three kinds of network:
 Sending or removing a message does not scan the others, since there may be thousands.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
-from typing import Generic
 
 from model_check.raft.setup import NetworkName
-from model_check.simulator.servers import MessageT
+from model_check.simulator.servers import RoutedMessage
 from raft_ref import NodeId
 from spec.observation.changed import shallow_copy
 from spec.observation.events import ObservedEvent
 
 
 @dataclass(eq=False, slots=True)
-class SentMessage(Generic[MessageT]):
+class SentMessage[MessageT: RoutedMessage]:
     """One transmission of a message. It compares by identity, so a retransmission is distinct."""
 
     message: MessageT
@@ -35,7 +32,7 @@ class SentMessage(Generic[MessageT]):
     """The position, among the moves of the run, of the move that sent the message."""
 
 
-class RunLinks(Generic[MessageT]):
+class RunLinks[MessageT: RoutedMessage]:
     """All links of a ``network``. A FIFO link holds at most ``capacity`` messages.
 
     Only its methods may change its lists, and they do so in place.
@@ -175,7 +172,7 @@ class RunLinks(Generic[MessageT]):
         return True
 
 
-def _delete(
+def _delete[MessageT: RoutedMessage](
     sent: SentMessage[MessageT],
     queue: list[SentMessage[MessageT]],
     ranks: dict[SentMessage[MessageT], int],

@@ -16,17 +16,14 @@ is not replayed, but run anew. A *burst* is a block of moves that repeats many t
 attempt resumes at the last checkpoint before the first move that it leaves out.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from typing import Generic, TypeAlias
 
 from model_check.raft.custom_events import as_custom
 from model_check.simulator.bursts import Burst, bursts_in
 from model_check.simulator.healing.phase import heal_again
 from model_check.simulator.run import Run, RunMove, SentMessage
-from model_check.simulator.servers import MessageT, Servers
+from model_check.simulator.servers import RoutedMessage, Servers
 from raft_ref import NodeId, NodeState, ReadRequest, Receive
 
 CHECKPOINTED_TAIL = 100
@@ -38,17 +35,17 @@ LONG_BURST = 100
 MOST_MISSED = 4
 """The number of moves that may lose their effect before a *hasty* attempt is given up."""
 
-_Sent: TypeAlias = Mapping[int, Sequence[SentMessage[MessageT]]]
+type _Sent[MessageT: RoutedMessage] = Mapping[int, Sequence[SentMessage[MessageT]]]
 """The messages that each move has sent in the new run, by the move's position in the old run."""
 
 
-def moves_before_healing(run: Run[MessageT]) -> list[RunMove[MessageT]]:
+def moves_before_healing[MessageT: RoutedMessage](run: Run[MessageT]) -> list[RunMove[MessageT]]:
     """The moves of ``run`` without those of a healing phase that has failed."""
     return run.moves if run.stall is None else run.moves[: run.stall.begins]
 
 
 @dataclass
-class _ReplayRecord(Generic[MessageT]):
+class _ReplayRecord[MessageT: RoutedMessage]:
     """The record of a replay: the states before each move, the messages that each move sent, and
     checkpoints, which are copies of the run before some moves."""
 
@@ -70,7 +67,7 @@ class _ReplayRecord(Generic[MessageT]):
         return _ReplayRecord(self.states[:end], self.sent[:end], checkpoints)
 
 
-class MoveRemoval(Generic[MessageT]):
+class MoveRemoval[MessageT: RoutedMessage]:
     """Replays variants of the shortest run so far. An attempt returns the new run if it has the
     same violation, and otherwise None.
 
@@ -273,7 +270,7 @@ def _has_checkpoint(position: int, length: int) -> bool:
     return position % (length // SPREAD_CHECKPOINTS) == 0
 
 
-def adapted_moves(
+def adapted_moves[MessageT: RoutedMessage](
     run: Run[MessageT], move: RunMove[MessageT], sent: _Sent[MessageT]
 ) -> Iterator[RunMove[MessageT]]:
     """The moves that stand in for ``move`` of the old run, adapted to the state of ``run``."""
@@ -289,7 +286,7 @@ def adapted_moves(
     )
 
 
-def _literal_moves(
+def _literal_moves[MessageT: RoutedMessage](
     run: Run[MessageT], move: RunMove[MessageT], sent: _Sent[MessageT]
 ) -> Iterator[RunMove[MessageT]]:
     """``move`` with exactly the same event or message, if that is possible in ``run``."""
@@ -309,7 +306,7 @@ def _literal_moves(
         yield move
 
 
-def _closest_delivery(
+def _closest_delivery[MessageT: RoutedMessage](
     run: Run[MessageT],
     move: RunMove[MessageT],
     sent: _Sent[MessageT],
@@ -340,7 +337,7 @@ def _closest_delivery(
         yield RunMove(move.node, None, max(possible, key=preference), move.is_loss)
 
 
-def kind_of_message(sent: SentMessage[MessageT]) -> object:
+def kind_of_message[MessageT: RoutedMessage](sent: SentMessage[MessageT]) -> object:
     """The class of a message; if its kind is unknown, the event of its arrival."""
     arrival = sent.arrival
     return type(arrival.message) if isinstance(arrival, Receive) else arrival

@@ -7,15 +7,13 @@ rest, since a server may fetch again on each answer. And a lost fetch stays lost
 A *poll* is a fetch, or an answer without entries.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Iterable
 from itertools import takewhile
 from typing import Any
 
 from model_check.simulator.run import Run, RunMove, SentMessage
-from model_check.simulator.servers import MessageT
+from model_check.simulator.servers import RoutedMessage
 from raft_ref import ApplyTurn, Leader, Message, NodeId, NodeState, Receive, RequestTimeout
 from raft_ref.disk import WriteCompleted
 from spec.observation.extensions.pulling import Fetch, FetchRefused, FetchReply
@@ -34,7 +32,9 @@ def poll_in(sent: SentMessage[Any] | None) -> Message | None:
     return message if is_empty or isinstance(message, (Fetch, FetchRefused)) else None
 
 
-def only_repeats(run: Run[MessageT], waiting: Iterable[SentMessage[MessageT]]) -> bool:
+def only_repeats[MessageT: RoutedMessage](
+    run: Run[MessageT], waiting: Iterable[SentMessage[MessageT]]
+) -> bool:
     """Whether the ``waiting`` messages are polls that go round in a circle: each has already
     arrived since the last move that was anything but a repeated poll. For example, an idle
     follower's fetch and its empty answer have each arrived twice, and the same fetch waits
@@ -63,7 +63,7 @@ def lags(state: NodeState, leader: NodeState) -> bool:
     )
 
 
-def overdue_timeout(
+def overdue_timeout[MessageT: RoutedMessage](
     run: Run[MessageT], among: Collection[NodeId], cut: Collection[tuple[NodeId, NodeId]] = ()
 ) -> RunMove[MessageT] | None:
     """Return a request timeout that may resume replication ``among`` quiet servers, over links that

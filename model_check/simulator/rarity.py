@@ -6,17 +6,12 @@ leader" (`model_check.raft.situations`). Its *details* are finer facts, such as 
 has uncommitted entries (`details`).
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable
 from itertools import count
 from math import inf
-from typing import TypeVar
 
 from model_check.raft.situations import Detailed
-
-_ItemT = TypeVar("_ItemT")
 
 _NUMBERS = defaultdict[Hashable, int](count().__next__)
 """The number of each detail, assigned when it is first seen."""
@@ -27,9 +22,9 @@ def numbered(details: Iterable[Hashable]) -> tuple[int, ...]:
     return tuple(map(_NUMBERS.__getitem__, details))
 
 
-def rarest(
-    moves: Iterable[_ItemT], frequency: Callable[[_ItemT], float], below: float = inf
-) -> _ItemT | None:
+def rarest[ItemT](
+    moves: Iterable[ItemT], frequency: Callable[[ItemT], float], below: float = inf
+) -> ItemT | None:
     """The first move (an event or a delivery) with the lowest ``frequency``; None unless that is
     ``below`` the limit.
 

@@ -13,20 +13,18 @@ each attempt, which succeeds if the same violation remains.
   then takes the most similar message.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterator
 from functools import partial
 from itertools import takewhile
 from math import inf
-from typing import Generic, Literal, NamedTuple, TypeAlias
+from typing import Literal, NamedTuple
 
 from model_check.kernel.shortening import Shortening, first_success
 from model_check.simulator.bursts import Burst, units
 from model_check.simulator.failures import HANG_COST
 from model_check.simulator.move_removal import MoveRemoval, moves_before_healing
 from model_check.simulator.run import Run
-from model_check.simulator.servers import MessageT
+from model_check.simulator.servers import RoutedMessage
 from model_check.support.deadline import Deadline
 from raft_ref import ElectionTimeout
 
@@ -45,12 +43,12 @@ LARGE_RUN_MOVES = 150
 LARGE_RUN_BUDGET = 10_000
 """The number of replayed moves after which shortening is given up if the run is still large."""
 
-Effort: TypeAlias = Literal["thorough", "hasty", "verify"]
+type Effort = Literal["thorough", "hasty", "verify"]
 """``thorough`` tries every removal, and ``hasty`` only those that often succeed. ``verify`` is for
 a run that is probably minimal: it tries single moves, and is thorough only if one can go."""
 
 
-class ShortenedRun(NamedTuple, Generic[MessageT]):
+class ShortenedRun[MessageT: RoutedMessage](NamedTuple):
     """The shortest run with the violation that was found."""
 
     run: Run[MessageT]
@@ -58,7 +56,7 @@ class ShortenedRun(NamedTuple, Generic[MessageT]):
     """Whether all attempts were made. The deadline or a budget may end them early."""
 
 
-def with_moves_removed(
+def with_moves_removed[MessageT: RoutedMessage](
     run: Run[MessageT], deadline: Deadline, effort: Effort, *, trusts_fingerprints: bool = False
 ) -> ShortenedRun[MessageT]:
     """Return ``run`` without the moves and features that its violation does not need. For
@@ -72,7 +70,7 @@ def with_moves_removed(
     return ShortenedRun(shortener.run, is_complete=deadline.ended is None)
 
 
-def length_of(run: Run[MessageT]) -> int:
+def length_of[MessageT: RoutedMessage](run: Run[MessageT]) -> int:
     """Return the number of moves of a run. A final fault-free phase without progress counts as one
     move."""
     return len(run.moves) if run.stall is None else run.stall.begins + 1
@@ -82,7 +80,7 @@ class _TooCostly(Exception):
     """Shortening has used up its budget."""
 
 
-class _Shortener(Generic[MessageT]):
+class _Shortener[MessageT: RoutedMessage]:
     """Tries removals on one run. A method that returns a bool says whether `run` has changed."""
 
     def __init__(
@@ -331,7 +329,9 @@ class _Shortener(Generic[MessageT]):
             count = (too_few + burst.repetitions) // 2
 
 
-def _between_timeouts(run: Run[MessageT], parts: list[Burst]) -> Iterator[range]:
+def _between_timeouts[MessageT: RoutedMessage](
+    run: Run[MessageT], parts: list[Burst]
+) -> Iterator[range]:
     """Yield the positions from one election timeout to a later one, the longest stretches first."""
     moves = moves_before_healing(run)
     starts = (part.start for part in parts if 0 < part.start < len(moves))

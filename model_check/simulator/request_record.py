@@ -5,14 +5,10 @@ record to know which answers are still due, and which snapshots may have been lo
 uses it to number fresh commands.
 """
 
-from __future__ import annotations
-
-from typing import Generic
-
 from model_check.simulator.configurations import last_members
 from model_check.simulator.direction import ReplicationDirection
 from model_check.simulator.links import SentMessage
-from model_check.simulator.servers import MessageT, Servers
+from model_check.simulator.servers import RoutedMessage, Servers
 from raft_ref import (
     ChangeRequest,
     ClientRequest,
@@ -36,7 +32,7 @@ from spec.monitor.run import MonitoredStep
 from spec.observation.changed import shallow_copy
 
 
-class RequestRecord(Generic[MessageT]):
+class RequestRecord[MessageT: RoutedMessage]:
     """The commands, reads and requests of an operator, and the snapshots that leaders sent."""
 
     def __init__(self) -> None:

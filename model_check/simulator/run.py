@@ -5,14 +5,12 @@ A search asks `Run.moves_for` and `Run.deliverable` what is possible, and execut
 several continuations.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections import defaultdict, deque
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from itertools import islice, takewhile
-from typing import Any, Generic, NamedTuple, TypeVar, cast
+from typing import Any, NamedTuple, cast
 
 from model_check.findings.lesser_consequences import MAY_NOT_CONVINCE, is_unconvincing
 from model_check.findings.signature import Signature
@@ -25,7 +23,7 @@ from model_check.simulator.links import RunLinks
 from model_check.simulator.links import SentMessage as SentMessage
 from model_check.simulator.request_record import RequestRecord
 from model_check.simulator.run_checker import PropertyChecker, RunChecker
-from model_check.simulator.servers import MessageT, Servers, Stepped
+from model_check.simulator.servers import RoutedMessage, Servers, Stepped
 from raft_ref import (
     ApplyTurn,
     ChangeRequest,
@@ -67,7 +65,7 @@ NEW_COMMAND = ClientRequest("v?")
 """A placeholder for a fresh command. `Run.moves_for` replaces it with the next of v1, v2, ..."""
 
 
-class RunMove(NamedTuple, Generic[MessageT]):
+class RunMove[MessageT: RoutedMessage](NamedTuple):
     """An event at ``node``, or else the delivery or loss of a message to ``node``."""
 
     node: NodeId
@@ -87,12 +85,12 @@ class RunMove(NamedTuple, Generic[MessageT]):
         )
 
 
-def delivery_of(sent: SentMessage[MessageT]) -> RunMove[MessageT]:
+def delivery_of[MessageT: RoutedMessage](sent: SentMessage[MessageT]) -> RunMove[MessageT]:
     """The move that delivers a message to its receiver."""
     return RunMove(sent.link[1], None, sent)
 
 
-def loss_of(sent: SentMessage[MessageT]) -> RunMove[MessageT]:
+def loss_of[MessageT: RoutedMessage](sent: SentMessage[MessageT]) -> RunMove[MessageT]:
     """The move that loses a message."""
     return RunMove(sent.link[1], None, sent, is_loss=True)
 
@@ -116,10 +114,7 @@ class RunObserver(ABC):
         """An observer that knows the same, for a copy of the run."""
 
 
-_Observer = TypeVar("_Observer", bound=RunObserver)
-
-
-class Run(Generic[MessageT]):
+class Run[MessageT: RoutedMessage]:
     """A run on ``servers``. Each step is checked; after a violation, no more may be taken.
 
     With ``only``, no other property or rule is checked.
@@ -249,12 +244,12 @@ class Run(Generic[MessageT]):
             return False
         return other.steps is None or not self.is_unconvincing or other.is_unconvincing
 
-    def observer(self, kind: type[_Observer]) -> _Observer:
+    def observer[Observer: RunObserver](self, kind: type[Observer]) -> Observer:
         """The run's observer of this class. It sees all steps after the first call, in copies
         too."""
         if kind not in self._observers:
             self._observers[kind] = kind(self)
-        observer: _Observer = self._observers[kind]
+        observer: Observer = self._observers[kind]
         return observer
 
     def unchecked(self) -> Run[MessageT]:

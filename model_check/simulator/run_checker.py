@@ -4,8 +4,6 @@ A broken rule is not reported if the baseline accepts it. An adapter checks its 
 promises itself, and reports a breach among the outputs of a step.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Sequence
 from functools import lru_cache
 from typing import Any, NamedTuple, cast

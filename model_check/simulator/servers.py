@@ -5,15 +5,13 @@ itself. Searches also ask for variants of the cluster: with other features, larg
 another age.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence, Set
 from dataclasses import dataclass, replace
 from itertools import count, filterfalse
 from random import Random
 from types import MappingProxyType
-from typing import Generic, Literal, NamedTuple, Protocol, TypeVar
+from typing import Literal, NamedTuple, Protocol
 
 from model_check.findings.base import BaseOfRun
 from model_check.findings.promises import LibraryPromise, OpenCall
@@ -47,10 +45,6 @@ class RoutedMessage(Hashable, Protocol):
         """The message's receiver."""
 
 
-MessageT = TypeVar("MessageT", bound=RoutedMessage)
-"""The type of the messages of the implementation under test."""
-
-
 class ServerReads(Protocol):
     """A server's pending reads, and its *rounds*: the numbered heartbeats by which a leader
     confirms that it still leads. They determine which reads and lease expiries can happen next."""
@@ -68,7 +62,7 @@ class ServerReads(Protocol):
         """The last round of its term whose lease has expired."""
 
 
-class Stepped(NamedTuple, Generic[MessageT]):
+class Stepped[MessageT: RoutedMessage](NamedTuple):
     """The result of a step."""
 
     step: MonitoredStep
@@ -126,7 +120,7 @@ class ServersUnusable(ExternalFailure):
     Retrying without caches does not help."""
 
 
-class Servers(ABC, Generic[MessageT]):
+class Servers[MessageT: RoutedMessage](ABC):
     """A cluster with fixed features."""
 
     setup: Setup
@@ -225,10 +219,10 @@ class Servers(ABC, Generic[MessageT]):
         """Whether a server may be given a configuration with one voter."""
         return disk_of(state) is None
 
-    def close(self) -> None:
+    def close(self) -> None:  # noqa: B027 - optional
         """Release the resources of the servers, such as an adapter's process."""
 
-    def prefetch(
+    def prefetch(  # noqa: B027 - optional
         self,
         actions: Iterable[Action[EnvironmentEvent, MessageT]],
         states: Sequence[NodeState],

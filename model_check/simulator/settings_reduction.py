@@ -9,18 +9,15 @@ removes a move (`model_check.simulator.move_removal`). If that fails, a second a
 moves that the new settings call for, such as a write before a message may leave.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from itertools import islice, takewhile
-from typing import Generic
 
 from model_check.findings.settings import SettingValue, changed_settings
 from model_check.simulator.healing.phase import heal_again
 from model_check.simulator.move_removal import adapted_moves, moves_before_healing
 from model_check.simulator.run import Run, RunMove, SentMessage
-from model_check.simulator.servers import MessageT, Servers
+from model_check.simulator.servers import RoutedMessage, Servers
 from model_check.simulator.stabilize import stabilizing, take_moves
 from raft_ref import NodeState
 
@@ -30,7 +27,7 @@ MOST_ADDED = 12
 """The maximum number of moves that are added before one move of the old run, and after it."""
 
 
-class SettingsReduction(Generic[MessageT]):
+class SettingsReduction[MessageT: RoutedMessage]:
     """Replays a run with simpler settings. ``before_each`` is called before each move, and may
     raise an exception. With ``trusts_fingerprints``, a lack of progress is only checked briefly, so
     the caller must confirm it."""
@@ -155,7 +152,7 @@ class SettingsReduction(Generic[MessageT]):
         return run if run.can_replace(old) else None
 
 
-def _moves_like(
+def _moves_like[MessageT: RoutedMessage](
     old: Run[MessageT], run: Run[MessageT], states: Sequence[NodeState]
 ) -> Iterator[RunMove[MessageT]]:
     """Yield the moves of ``old``, adapted to ``run``. Given the ``states`` to which they led in
@@ -173,7 +170,7 @@ def _moves_like(
         yield from _exchange(run, old.moves[-1])
 
 
-def _releasing(
+def _releasing[MessageT: RoutedMessage](
     run: Run[MessageT], move: RunMove[MessageT], sent: dict[int, Sequence[SentMessage[MessageT]]]
 ) -> Iterator[RunMove[MessageT]]:
     """Yield the writes and turns of the apply thread for which the message of ``move`` waits."""
@@ -187,7 +184,7 @@ def _releasing(
         yield from takewhile(is_missing, islice(work, MOST_ADDED))
 
 
-def _catching_up(
+def _catching_up[MessageT: RoutedMessage](
     run: Run[MessageT], move: RunMove[MessageT], goal: NodeState
 ) -> Iterator[RunMove[MessageT]]:
     """Yield the `_exchange` after ``move`` until the acting server is as far as ``goal``.
@@ -200,7 +197,9 @@ def _catching_up(
     return takewhile(is_behind, _exchange(run, move))
 
 
-def _exchange(run: Run[MessageT], move: RunMove[MessageT]) -> Iterator[RunMove[MessageT]]:
+def _exchange[MessageT: RoutedMessage](
+    run: Run[MessageT], move: RunMove[MessageT]
+) -> Iterator[RunMove[MessageT]]:
     """Yield the pending work and messages of the one or two servers of ``move``."""
     nodes = move.sent_message.link if move.sent_message else (move.node,)
     return islice(stabilizing(run, nodes), MOST_ADDED)

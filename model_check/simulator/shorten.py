@@ -19,19 +19,19 @@ shortening of a long run may keep more. A *stall* is a lack of progress in a fin
 Only the moves before that phase are left out, and each attempt runs the phase anew.
 """
 
-from __future__ import annotations
-
 from model_check.kernel.node import ExternalFailure
 from model_check.simulator.age_reduction import AgeReduction
 from model_check.simulator.move_removal import MoveRemoval
 from model_check.simulator.removal_orders import Effort, ShortenedRun, length_of, with_moves_removed
 from model_check.simulator.run import Run
-from model_check.simulator.servers import MessageT, Servers, ServersUnusable
+from model_check.simulator.servers import RoutedMessage, Servers, ServersUnusable
 from model_check.simulator.settings_reduction import SettingsReduction
 from model_check.support.deadline import Deadline
 
 
-def shortened(run: Run[MessageT], deadline: Deadline | None = None) -> Run[MessageT]:
+def shortened[MessageT: RoutedMessage](
+    run: Run[MessageT], deadline: Deadline | None = None
+) -> Run[MessageT]:
     """Return ``run`` with as few moves and features, and as low an age, as possible.
 
     At the deadline, or on an interrupt, the shortest run so far is returned.
@@ -39,7 +39,7 @@ def shortened(run: Run[MessageT], deadline: Deadline | None = None) -> Run[Messa
     return _at_lowest_age(run, deadline or Deadline(), "thorough").run
 
 
-def shortened_within(
+def shortened_within[MessageT: RoutedMessage](
     run: Run[MessageT], deadline: Deadline, *, is_hasty: bool = False
 ) -> ShortenedRun[MessageT]:
     """Return ``run`` as `shortened` does, but also with the simplest settings. With ``is_hasty``,
@@ -59,7 +59,7 @@ def shortened_within(
     return result
 
 
-def _with_simplest_settings(
+def _with_simplest_settings[MessageT: RoutedMessage](
     run: Run[MessageT], deadline: Deadline, *, trusts_fingerprints: bool = True
 ) -> ShortenedRun[MessageT]:
     """Return ``run`` with the simplest settings that are found before the deadline."""
@@ -75,7 +75,7 @@ def _with_simplest_settings(
     return ShortenedRun(confirmed, is_complete=not deadline.ended)
 
 
-def _at_lowest_age(
+def _at_lowest_age[MessageT: RoutedMessage](
     run: Run[MessageT], deadline: Deadline, effort: Effort
 ) -> ShortenedRun[MessageT]:
     """Return ``run`` with the fewest moves, from the lowest age that keeps its violation."""
@@ -99,7 +99,7 @@ def _at_lowest_age(
     return result
 
 
-def _with_fewest_moves(
+def _with_fewest_moves[MessageT: RoutedMessage](
     run: Run[MessageT], deadline: Deadline, effort: Effort
 ) -> ShortenedRun[MessageT]:
     """Return ``run`` without its needless moves. Cached steps are tried first."""
@@ -113,7 +113,7 @@ def _with_fewest_moves(
     return with_moves_removed(cached.run, deadline, "verify")
 
 
-def _shortened_with_cache(
+def _shortened_with_cache[MessageT: RoutedMessage](
     run: Run[MessageT], deadline: Deadline, effort: Effort
 ) -> ShortenedRun[MessageT] | None:
     """Shorten ``run`` on servers that cache steps by the fingerprint of a state. Return None if
@@ -140,7 +140,7 @@ def _shortened_with_cache(
     return None if confirmed is None else ShortenedRun(confirmed, result.is_complete)
 
 
-def _confirmed_on(
+def _confirmed_on[MessageT: RoutedMessage](
     servers: Servers[MessageT], run: Run[MessageT], deadline: Deadline
 ) -> Run[MessageT] | None:
     """Return ``run`` replayed on ``servers`` without trust in fingerprints, even if the time is up;

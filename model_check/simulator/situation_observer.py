@@ -4,8 +4,6 @@ Each move gets its situation and its `details`. A search compares many moves bef
 this module caches the results until a step invalidates them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable
 from typing import Any
 

@@ -4,15 +4,13 @@
 goal or a limit, and `stabilize` combines the two.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Iterator
 from enum import Enum, auto
 from typing import Any
 
 from model_check.simulator.polling import only_repeats, overdue_timeout
 from model_check.simulator.run import Run, RunMove, SentMessage, delivery_of
-from model_check.simulator.servers import MessageT
+from model_check.simulator.servers import RoutedMessage
 from raft_ref import NodeId
 
 __tracebackhide__ = True  # for pytest: a failure is about the servers, not about this code
@@ -43,7 +41,7 @@ def any_message(sent: SentMessage[Any]) -> bool:
     return True
 
 
-def stabilize(
+def stabilize[MessageT: RoutedMessage](
     run: Run[MessageT],
     among: Collection[NodeId],
     *,
@@ -59,7 +57,7 @@ def stabilize(
     return take_moves(run, stabilizing(run, among, only), limit=limit, until=until, take=take)
 
 
-def take_moves(
+def take_moves[MessageT: RoutedMessage](
     run: Run[MessageT],
     moves: Iterable[RunMove[MessageT]],
     *,
@@ -84,7 +82,7 @@ def take_moves(
     return Stabilized.VIOLATED
 
 
-def stabilizing(
+def stabilizing[MessageT: RoutedMessage](
     run: Run[MessageT],
     among: Collection[NodeId],
     only: Callable[[SentMessage[MessageT]], bool] = any_message,
@@ -102,7 +100,9 @@ def stabilizing(
         yield from background_work(run, (move.node,), only_work)
 
 
-def retrying(run: Run[MessageT], among: Collection[NodeId]) -> Iterator[RunMove[MessageT]]:
+def retrying[MessageT: RoutedMessage](
+    run: Run[MessageT], among: Collection[NodeId]
+) -> Iterator[RunMove[MessageT]]:
     """Yield the moves of `stabilizing`, with the timeouts by which servers repeat lost requests."""
     yield from stabilizing(run, among)
     while timeout := overdue_timeout(run, among):
@@ -110,7 +110,7 @@ def retrying(run: Run[MessageT], among: Collection[NodeId]) -> Iterator[RunMove[
         yield from stabilizing(run, among)
 
 
-def background_work(
+def background_work[MessageT: RoutedMessage](
     run: Run[MessageT],
     among: Iterable[NodeId],
     only: Callable[[RunMove[MessageT]], bool] | None = None,
@@ -122,7 +122,7 @@ def background_work(
             yield move
 
 
-def deliveries(
+def deliveries[MessageT: RoutedMessage](
     run: Run[MessageT],
     among: Collection[NodeId],
     only: Callable[[SentMessage[MessageT]], bool] = any_message,

@@ -1,7 +1,5 @@
 """`adapter_machine`, which creates a stateful hypothesis test of the Raft behind an adapter."""
 
-from __future__ import annotations
-
 import os
 import shlex
 from collections.abc import Iterable, Mapping, Sequence

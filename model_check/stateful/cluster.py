@@ -9,8 +9,6 @@ with the harmless deviations that might allow it. If they do, the example contin
 servers; otherwise it fails.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterator, Sequence
 from functools import partial
 from typing import Any, NamedTuple, cast

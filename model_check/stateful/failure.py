@@ -5,8 +5,6 @@ of a cluster. The message names the violated property or rule, and lists a short
 It ends with the places in the source at which to look.
 """
 
-from __future__ import annotations
-
 import json
 import shlex
 from collections.abc import Callable, Iterable, Iterator, Sequence

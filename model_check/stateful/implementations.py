@@ -6,8 +6,6 @@ confirm a violation (`_repeated`). Their base class builds the hypothesis `machi
 at all (`_try_out`).
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Collection, Iterable
 from contextlib import closing

@@ -3,9 +3,6 @@
 hypothesis is optional, so it is imported only when that function is called.
 """
 
-from __future__ import annotations
-
-import inspect
 import os
 from collections.abc import Collection, Iterable, Mapping
 from difflib import get_close_matches
@@ -15,6 +12,7 @@ from model_check.raft.bounds import ASYNC_DISK, Bounds
 from model_check.raft.setup import NETWORK_NAMES, NetworkName, Setup
 from model_check.raft.system import StepFunction
 from raft_ref.features import EXCLUSIVE, FEATURES
+from raft_ref.support.signatures import signature_of
 from spec.properties import PROPERTY_NAMES
 from spec.rules import RULES_BY_ID
 
@@ -82,7 +80,7 @@ def _check_signature(step: object) -> None:
     if not callable(step):
         raise TypeError(f"{wanted}, not {step!r}; for a command, use adapter_machine")
     try:
-        inspect.signature(step).bind("config", "state", "event")
+        signature_of(step).bind("config", "state", "event")
     except TypeError as error:
         raise TypeError(f"{wanted}: {error}") from None
     except ValueError:  # a function of an extension module need not have a signature

@@ -5,8 +5,6 @@ adapter.
 on a new process. Its base class, in `implementations`, has the rest of the test.
 """
 
-from __future__ import annotations
-
 import warnings
 from collections.abc import Collection, Iterable
 from contextlib import closing

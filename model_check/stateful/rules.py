@@ -8,12 +8,10 @@ or an adapter. The properties are asserted by the `CheckedCluster`, after each a
 ``@invariant`` would miss a violation that the same rule repairs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Sequence
 from functools import cache
 from itertools import combinations
-from typing import ClassVar, Protocol, TypeAlias
+from typing import ClassVar, Protocol
 
 from hypothesis import Phase, currently_in_test_context, event, settings
 from hypothesis import strategies as st
@@ -42,7 +40,7 @@ from raft_ref.disk import WriteCompleted
 
 __tracebackhide__ = True  # for pytest: a failure is about the servers, not about this code
 
-Group: TypeAlias = tuple[NodeId, ...]
+Group = tuple[NodeId, ...]
 
 # What is drawn depends on the size of the cluster alone, never on its state. So a rule keeps its
 # meaning when hypothesis removes an earlier one. The simplest value of each strategy comes first.

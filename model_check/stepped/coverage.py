@@ -10,12 +10,9 @@ through its *adapter*. A *milestone* is a kind of step that a run may reach, suc
 field is *hidden* if the adapter does not report it.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Iterable, Iterator
 from dataclasses import dataclass, field, replace
-from typing import TypeAlias
 
 from model_check.adequacy import Adequacy
 from model_check.encoding.messages import KNOWN_KINDS, PULL_KINDS
@@ -24,7 +21,7 @@ from model_check.raft.vacuity import NO_COMMIT, NO_LEADER, ruled_out, search_ade
 from raft_ref import NodeId
 from spec.monitor.fallbacks import FallbackChoice
 
-UndecidedRules: TypeAlias = dict[str, tuple[str, ...]]
+type UndecidedRules = dict[str, tuple[str, ...]]
 """For each rule that could not be checked on some step: what was not observed."""
 
 

@@ -5,11 +5,9 @@ The *core* is raft-ref's own Raft, and an *adapter* runs another one. An adapter
 declares for its library. A `Forged` message was made up by a search, not sent by a server's code.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterator, Sequence
-from typing import TypeAlias, TypeVar, assert_never
+from typing import assert_never
 
 from model_check.encoding.messages import AdapterMessage, own_name, understood
 from model_check.findings.promises import BrokenPromise
@@ -76,36 +74,34 @@ from spec.observation.extensions.pulling import IMPLIED_FIELDS
 from spec.observation.extensions.timers import TimerUnobserved
 from spec.observation.key_value import StoreOutput
 
-_T = TypeVar("_T")
-
-AnyEvent: TypeAlias = ServerEvent | AdapterEvent
+type AnyEvent = ServerEvent | AdapterEvent
 
 
-AnyMessage: TypeAlias = Message | Forged | AdapterMessage
+AnyMessage = Message | Forged | AdapterMessage
 
 
-AnyAction: TypeAlias = (
+type AnyAction = (
     Action[ServerEvent, Message]
     | Action[ServerEvent, MessageOrForged]
     | Action[AdapterEvent, AdapterMessage]
 )
 
 
-AnyMoment: TypeAlias = (
+type AnyMoment = (
     Moment[NodeState, ServerEvent, Output, Message]
     | Moment[NodeState, ServerEvent, Output, MessageOrForged]
     | AdapterMoment
 )
 
 
-AnyOutcome: TypeAlias = (
+type AnyOutcome = (
     Outcome[NodeState, Output, Message]
     | Outcome[NodeState, Output, MessageOrForged]
     | Outcome[ObservedState, AdapterOutput, AdapterMessage]
 )
 
 
-AnyReplay: TypeAlias = RaftReplay | MostGeneralRun | AdapterReplay
+type AnyReplay = RaftReplay | MostGeneralRun | AdapterReplay
 
 
 def server_name(server: NodeId | None) -> str:
@@ -125,7 +121,7 @@ def _text(written: object) -> str:
     return abridged(str(written), MOST_CHARACTERS)
 
 
-def listed(items: Sequence[_T], describe: Callable[[_T], str] = str) -> list[str]:
+def listed[T](items: Sequence[T], describe: Callable[[T], str] = str) -> list[str]:
     """The texts of ``items``; of many, those in the middle are only counted.
 
     >>> " ".join(listed(range(100)))

@@ -4,8 +4,6 @@ JSON reports name a crash or a broken promise by a property, such as ``Totality`
 not terms of Raft, so the text says what happens instead.
 """
 
-from __future__ import annotations
-
 from model_check.findings.consequence import CONSEQUENCES, SURVIVED, THROWS
 from model_check.findings.promises import is_promise, violated_name
 from model_check.kernel.monitor import TOTALITY, Violation

@@ -4,8 +4,6 @@ An adapter may give its messages kinds of its own, which no rule reads. A rule s
 APPEND-TRUTHFUL then holds in every run, and must not count as checked.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from functools import cache
 

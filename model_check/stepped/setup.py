@@ -13,11 +13,9 @@ that a run may reach, such as a commit. A *stall* is a lack of progress in the f
 ends a run.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass, field, replace
-from typing import Literal, TypeAlias, cast
+from typing import Literal, cast
 
 from msgspec import UNSET
 
@@ -45,7 +43,7 @@ from spec.property_forms import Property
 from spec.rule_forms import Rule
 from spec.rules import rules_of
 
-ConformanceVerdict: TypeAlias = Literal["conforms", "violates", "failed-step", "inconclusive"]
+type ConformanceVerdict = Literal["conforms", "violates", "failed-step", "inconclusive"]
 """The verdict on an implementation; see ``spec/formats/adapter_protocol.md``."""
 
 JUDGED_AS_RULES = frozenset({"StateMachineOrder"})

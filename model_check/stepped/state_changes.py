@@ -1,7 +1,5 @@
 """Describes in words how a step has changed the state of a server."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from model_check.stepped.describe import describe_log, listed, server_name

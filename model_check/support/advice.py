@@ -11,14 +11,11 @@ audience has a table of words:
 'pass servers=3'
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
-from typing import TypeAlias
 
 from msgspec import Struct
 
-AdviceWords: TypeAlias = Mapping[str, str]
+type AdviceWords = Mapping[str, str]
 """The words for each key of an `Advice`, with ``{0}``, ``{1}`` and so on for its arguments. They
 are empty if the audience cannot make that change."""
 

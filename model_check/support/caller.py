@@ -7,8 +7,6 @@ instead of options. Each has a table of words for the advice in an answer:
 '--depth deep'
 """
 
-from __future__ import annotations
-
 import os
 
 from raft_ref.entry import WITH_KEYWORDS

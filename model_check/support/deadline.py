@@ -6,8 +6,6 @@ time. The message of the exception names the phase that was interrupted. Loops c
 which is a `KeyboardInterrupt`: code that handles Ctrl-C also handles a deadline.
 """
 
-from __future__ import annotations
-
 import signal
 import sys
 from collections.abc import Callable, Iterator

@@ -5,8 +5,6 @@ search leaves reference cycles that hold all its runs, and at that threshold Pyt
 collects them. So `COLLECTOR` frees them between searches.
 """
 
-from __future__ import annotations
-
 import gc
 import sys
 from collections.abc import Iterator

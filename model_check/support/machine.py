@@ -1,7 +1,5 @@
 """The memory and the processors that a search uses, and may use."""
 
-from __future__ import annotations
-
 import os
 import sys
 from functools import cache

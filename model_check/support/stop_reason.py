@@ -1,10 +1,8 @@
 """The reason why a search stopped early: words for the user, and a limit for code to branch on."""
 
-from __future__ import annotations
+from typing import Literal, Self
 
-from typing import Literal, Self, TypeAlias
-
-StopLimit: TypeAlias = Literal["time", "states", "steps", "memory", "beam", "interrupt"]
+type StopLimit = Literal["time", "states", "steps", "memory", "beam", "interrupt"]
 """The budget that ran out, the width of a beam search, or an interrupt such as Ctrl-C."""
 
 

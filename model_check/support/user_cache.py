@@ -1,7 +1,5 @@
 """The directory for files that raft-ref can make again."""
 
-from __future__ import annotations
-
 import errno
 import shutil
 from contextlib import suppress

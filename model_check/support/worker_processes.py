@@ -1,7 +1,5 @@
 """Worker processes that end when they are no longer needed."""
 
-from __future__ import annotations
-
 import signal
 import sys
 from collections.abc import Callable, Iterator

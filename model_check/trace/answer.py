@@ -4,8 +4,6 @@ A potential violation (see `claims`) makes the verdict inconclusive. A rule that
 claim is *unjudged*.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace

@@ -12,10 +12,7 @@ The trace may then omit the entries that the server already has. These *unshown*
 like a snapshot at the ``beginning`` of the log, although they need not be committed.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
-from typing import TypeVar
 
 from msgspec import UNSET, UnsetType
 
@@ -28,8 +25,6 @@ from spec.observation.evidence import NO_EVIDENCE, UNREAD_EVIDENCE, Evidence
 from spec.observation.extensions.disk import ReportedState
 from spec.observation.observed_step import BARE_ROLES
 from spec.observation.shared_log import Chain, Chains, SharedLog
-
-X = TypeVar("X")
 
 BEFORE_THE_TRACE = "what came before the trace"
 """Stands for the kinds of the messages that arrived before the trace began."""
@@ -215,6 +210,6 @@ def is_possible_within(before: Belief, observed: ObservedFields, after: Belief) 
     )
 
 
-def given_or(value: X | UnsetType, otherwise: X) -> X:
+def given_or[X](value: X | UnsetType, otherwise: X) -> X:
     """Return a field of a trace, or ``otherwise`` if the trace leaves it out."""
     return otherwise if isinstance(value, UnsetType) else value

@@ -18,12 +18,9 @@ The values include everything that Raft allows, with three restrictions that exc
 A log's *base* is the last entry that its snapshot covers.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from itertools import product
-from typing import TypeVar
 
 from msgspec import UnsetType
 
@@ -58,8 +55,6 @@ from spec.monitor.profiles import Profile
 from spec.observation.events import ObservedEvent, UnknownMessage
 from spec.observation.shared_log import Chain, Chains
 from spec.rules.vote import vote_once, vote_requested
-
-X = TypeVar("X")
 
 MAX_PREFIXES = 64
 """If a request has at most this many entries, a follower may have taken any prefix of them. For a
@@ -118,7 +113,7 @@ def candidates(context: StepContext, before: Belief, profile: Profile) -> Iterat
                 yield Belief(log, term, vote, role, commit, base=base, is_installed=is_installed)
 
 
-def _choices(observed: X | UnsetType, otherwise: Iterable[X]) -> tuple[X, ...]:
+def _choices[X](observed: X | UnsetType, otherwise: Iterable[X]) -> tuple[X, ...]:
     return tuple(dict.fromkeys(otherwise)) if isinstance(observed, UnsetType) else (observed,)
 
 

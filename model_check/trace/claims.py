@@ -12,10 +12,8 @@ rule may be legal, and is only a *potential violation*. Two claims change that:
   leave in it, after everything that they promise is durable.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Literal, TypeAlias
+from typing import TYPE_CHECKING, Literal
 
 from raft_ref.event_kinds import EVENT_KINDS
 from raft_ref.features import events_of
@@ -53,7 +51,7 @@ and ``propose`` requests for changes. ``configurations`` says that each configur
 the step in which a leader appends it, and, if it takes effect on apply, where it is applied."""
 
 if TYPE_CHECKING:
-    ClaimedEvent: TypeAlias = str
+    ClaimedEvent = str
 else:
     ClaimedEvent = Literal[EVENT_NAMES]
 

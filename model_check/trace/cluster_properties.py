@@ -23,8 +23,6 @@ A log is a `Chain`, a list linked from its last entry backwards; logs share equa
 *deviation* is an allowed difference from the paper, and some let a server change its vote.
 """
 
-from __future__ import annotations
-
 from bisect import insort
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field

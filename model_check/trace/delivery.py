@@ -8,11 +8,8 @@ arrival up, and accepts a missing message if its sender may have sent it without
 receiver logs only the number of entries, `full_message` supplies them from the sender's side.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
-from typing import TypeAlias
 
 from msgspec import UnsetType
 
@@ -41,7 +38,7 @@ from raft_ref import (
     Term,
 )
 
-MessageKey: TypeAlias = tuple[ObservedMessage, str]
+MessageKey = tuple[ObservedMessage, str]
 """A message without its entries, and its digest."""
 
 

@@ -5,8 +5,6 @@ state comes in two forms: the fields that a line shows (`ObservedFields`), and a
 the checker considers possible (`Belief`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import assert_never
 

@@ -5,8 +5,6 @@ state, which is no bug. `server` looks here for the states to which a restart ma
 is one state that the server may be in, given what the trace shows.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterator
 from dataclasses import dataclass, field

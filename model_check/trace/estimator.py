@@ -19,8 +19,6 @@ Two kinds of rules are stricter with a higher commit index. A read is therefore 
 what lines have shown to be committed, and `claims` turns off three rules of membership.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 

@@ -9,8 +9,6 @@ it again with further fallbacks. A fallback is kept only if the fault disappears
 at least as far. This repeats until the profile stops changing.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection
 from dataclasses import replace
 from functools import cache, partial

@@ -8,14 +8,12 @@ may belong to the trace, such as an unreadable file while some server has no ste
 *doubt*, which rules out the verdict ``conforms``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from itertools import chain
 from pathlib import Path
-from typing import Any, Literal, TypeAlias, assert_never
+from typing import Any, Literal, assert_never
 
 from model_check.inputs.finding import logs_of
 from model_check.inputs.records import FRAGMENT, Loose, RecordFormat, Skipped, records
@@ -30,8 +28,8 @@ from model_check.trace.whole import Trace
 from raft_ref.support.errors import InputError, NotText, NotUtf8, excerpt
 from raft_ref.support.text import abridged, listed, printable
 
-TraceFormat: TypeAlias = Literal["raft-ref", "etcd"]
-OnBytesRead: TypeAlias = Callable[[int, int | None], None]
+TraceFormat = Literal["raft-ref", "etcd"]
+type OnBytesRead = Callable[[int, int | None], None]
 """Gets the bytes read so far, and the size of all files, which is None if a file is a pipe."""
 
 _RECORDS_PER_UPDATE = 1024

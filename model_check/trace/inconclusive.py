@@ -8,8 +8,6 @@ does not apply. ``beliefs`` are the server's possible states before the step. A 
 a log whose entries, up to `Belief.unshown`, it never shows.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 

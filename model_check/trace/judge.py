@@ -6,8 +6,6 @@ allow. A trace may show only some fields, so a step fails only if no values of t
 it legal.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from model_check.support.deadline import Deadline

@@ -19,8 +19,6 @@ A candidate may also show before its vote for itself (`VOTES_LATER`). For a step
 unexplained, `may_only_be_late` lists further cases that are only potential violations.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field, replace

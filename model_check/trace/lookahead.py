@@ -10,8 +10,6 @@ must reach 9 by then, and `candidates` tries that length. `Lookahead.entry` find
 line of any server shows.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property

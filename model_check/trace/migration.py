@@ -12,8 +12,6 @@ the second release. It keeps that meaning, so that a server with threads is neve
 `with_note_on_claims` says where that changes a verdict.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from itertools import chain

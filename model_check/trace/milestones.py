@@ -7,8 +7,6 @@ commit. `model_check.adequacy` makes the verdict inconclusive if a needed one is
 A field that no line shows gives no milestone, since the check assumes the best about it.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from model_check.trace.routine.steps import PlainStep

@@ -16,8 +16,6 @@ is *inconclusive* if the trace shows too little to apply the rules.
 The *profile* lists the *deviations*, the differences from the paper, that the check allows.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace

@@ -5,13 +5,10 @@ the lines, the checker would take that message for a forgery. So `in_order` keep
 order, and holds back an arrival until the step that sends it has been yielded.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator
 from functools import cache
 from heapq import heapify, heappop, heappush
 from itertools import chain
-from typing import TypeAlias
 
 from model_check.trace.delivery import Delivery, MessageKey, key_of
 from model_check.trace.routine.steps import (
@@ -26,12 +23,12 @@ from model_check.trace.steps import MessageArrival, ObservedMessage, TraceStep, 
 from model_check.trace.whole import Trace, unpacked
 from raft_ref import NodeId
 
-NextStep: TypeAlias = tuple[int, int, str, NodeId, TraceStep, PlainStep | None]
+type NextStep = tuple[int, int, str, NodeId, TraceStep, PlainStep | None]
 """A heap item: (rank, line number, file, server, step, plain step). If the plain step is not None,
 it is the one to check, and the step is its ``previous`` (`PlainStep.after`). A tuple is used
 because millions are made and compared."""
 
-_Message: TypeAlias = PlainMessage | MessageKey
+_Message = PlainMessage | MessageKey
 """A message in the compact form of the fast path, or any other by its key, which is a tuple."""
 
 

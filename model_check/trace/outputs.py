@@ -14,8 +14,6 @@ covers. So requests are trimmed: with a snapshot up to index 5, entries 4 to 7 b
 compared first.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from typing import assert_never

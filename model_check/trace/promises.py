@@ -8,8 +8,6 @@ before responding to RPCs"). So every later line of the server must agree with i
 missing. Any other state may be lost in a crash, and the crash itself may have no line.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from msgspec import UNSET, UnsetType

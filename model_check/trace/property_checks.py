@@ -18,8 +18,6 @@ A server's *promises* are the term, vote and entries that its messages have repo
 are deviations that the caller enables, to check again, if a violation names them as *suspected*.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from itertools import chain

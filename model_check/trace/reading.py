@@ -5,8 +5,6 @@ A *trace*, a Raft's log of its steps, may be spread over several files and mixed
 rests on only a part of the input.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 

@@ -15,12 +15,9 @@ positive.
 A *routine* step is an ordinary one that the checker's fast path has accepted in its compact form.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from operator import itemgetter
-from typing import TypeAlias
 
 from msgspec import UnsetType
 
@@ -35,7 +32,7 @@ from raft_ref import Compact, Index, NodeId, ReadReady, ReadRequest, Restart
 from raft_ref.types import ReadId
 from spec.properties import LinearizableReads
 
-ShownCommit: TypeAlias = tuple[Index, int, int, str]
+type ShownCommit = tuple[Index, int, int, str]
 """(commit index, rank, line number, file): a commit, and the `Place` of a line that shows it. So
 ``commit[1:]`` sorts by place. A plain tuple is used because one is stored with each message."""
 _NO_COMMIT: ShownCommit = 0, 0, 0, ""

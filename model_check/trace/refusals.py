@@ -14,8 +14,6 @@ tries these. Separately, `changing_a_vote` finds the deviations that let a leade
 vote, by testing each on a made-up heartbeat.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterable
 from dataclasses import dataclass, field

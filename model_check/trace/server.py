@@ -21,8 +21,6 @@ allowed difference from the paper. A sent message is a *promise* of the state th
 as a vote. A field that a line omits is `UNSET`; a vote of None means "for nobody".
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import product

@@ -9,8 +9,6 @@ late messages may have contained, and let all servers go on sharing their prefix
 new beginning only where a snapshot covers entries that the chain did not hold.
 """
 
-from __future__ import annotations
-
 from msgspec import UnsetType
 
 from model_check.trace.steps import LogBase, LogChange

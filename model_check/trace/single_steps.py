@@ -5,8 +5,6 @@ the complete steps that Raft allows. These functions test what was logged agains
 a mismatch for the user.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 

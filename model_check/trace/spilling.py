@@ -9,8 +9,6 @@ stay in memory, and the others move to an SQLite database that is deleted with t
 short trace never creates one.
 """
 
-from __future__ import annotations
-
 import io
 import pickle
 import sqlite3
@@ -19,10 +17,7 @@ from collections.abc import Hashable, Iterable, Iterator, Sequence
 from dataclasses import fields, is_dataclass
 from functools import cache
 from itertools import chain, islice
-from typing import Any, Generic, TypeVar
-
-K = TypeVar("K")
-V = TypeVar("V")
+from typing import Any
 
 ITEMS_IN_MEMORY = 4096
 """About the number of items that a dictionary keeps in memory."""
@@ -61,7 +56,7 @@ class _TemporaryFile:
         self._database.executemany("INSERT OR REPLACE INTO items VALUES (?, ?)", rows)
 
 
-class SpillingDict(Generic[K, V]):
+class SpillingDict[K, V]:
     """A dictionary. Keys are equal if their ``repr`` is; values are never None, and never
     mutated."""
 
@@ -95,7 +90,7 @@ class SpillingDict(Generic[K, V]):
         return known
 
 
-class Blocks(dict[Hashable, dict[K, V]]):
+class Blocks[K, V](dict[Hashable, dict[K, V]]):
     """A dictionary of small dictionaries (*blocks*), which are created on demand and spill whole.
     Look a block up again before each change: an older reference may point to an evicted copy."""
 
@@ -113,7 +108,7 @@ class Blocks(dict[Hashable, dict[K, V]]):
         return block
 
 
-class NumberedDict(Generic[K, V]):
+class NumberedDict[K, V]:
     """A dictionary whose keys are numbers, such as indexes, or tuples that begin with one. Keys
     with neighbouring numbers spill together, which is much faster than one by one."""
 
@@ -132,7 +127,7 @@ class NumberedDict(Generic[K, V]):
         return self._blocks[(key[0] if type(key) is tuple else key) // BLOCK].setdefault(key, value)
 
 
-class SpillingList(Generic[V]):
+class SpillingList[V]:
     """A list that grows at its end, and is read page by page. An item may count as several."""
 
     def __init__(self, items: Iterable[V] = ()) -> None:

@@ -7,8 +7,6 @@ A trace shows these in ``apply`` and ``restore`` lines. A thread may apply and l
 steps that caused it, so the lines are compared with each other, and not with their steps.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 

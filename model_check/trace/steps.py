@@ -5,11 +5,9 @@ against the rules. A log seldom shows everything, so any field may be unobserved
 be known only in part, such as an AppendEntries with just the number of its entries.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
-from typing import TypeAlias, assert_never
+from typing import assert_never
 
 from msgspec import UNSET, UnsetType
 
@@ -97,7 +95,7 @@ def elided(request: AppendEntries, count: int) -> AppendEntries | ElidedEntries:
     return ElidedEntries(request, count) if count else request
 
 
-ObservedMessage: TypeAlias = Message | ElidedEntries | OpaqueMessage
+type ObservedMessage = Message | ElidedEntries | OpaqueMessage
 """A message, as far as it was observed."""
 
 
@@ -178,7 +176,7 @@ class UnmodelledEvent:
     feature: str
 
 
-Cause: TypeAlias = Start | Shutdown | EnvironmentEvent | MessageArrival | UnmodelledEvent
+type Cause = Start | Shutdown | EnvironmentEvent | MessageArrival | UnmodelledEvent
 """The cause of a step."""
 
 
@@ -324,5 +322,5 @@ class TraceStep:
         return self.place if self.last_line is None else self.last_line
 
 
-PlacedLines: TypeAlias = Iterable[tuple[Place, bytes]]
+type PlacedLines = Iterable[tuple[Place, bytes]]
 """The lines of one file, or of several files one after the other."""

@@ -12,8 +12,6 @@ requests, or else any for which the known votes leave a quorum. `heard` keeps th
 has reached the voter, or may have without a line.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator
 

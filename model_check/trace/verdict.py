@@ -6,11 +6,9 @@ tested the main properties. Otherwise it *conforms*. A *potential violation* is 
 illegal unless a line is missing or late.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from dataclasses import dataclass, field, replace
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from model_check.adequacy import OF_RECORDING, Adequacy, adequacy
 from model_check.trace.steps import Place, TraceStep
@@ -19,7 +17,7 @@ from spec.monitor.deviations import Deviation
 from spec.monitor.profiles import Profile
 from spec.rule_forms import Mismatch
 
-TraceJudgement: TypeAlias = Literal["conforms", "violates", "inconclusive"]
+type TraceJudgement = Literal["conforms", "violates", "inconclusive"]
 
 NEVER_SENT = "a message that was not sent"
 """Names the fault: the network may lose, repeat and reorder messages, but not forge them."""

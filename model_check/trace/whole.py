@@ -6,8 +6,6 @@ are what its header promises about the logging, such as that no line is missing.
 more can be checked.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping

@@ -21,8 +21,6 @@ A *deviation* is an allowed difference from the paper, and the *profile* lists t
 is a `Chain`: equal logs are the same object, and ``until`` returns a prefix.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 

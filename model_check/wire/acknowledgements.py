@@ -27,8 +27,6 @@ empty log ends in this implementation. ``late_start`` is None unless the recordi
 running cluster.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict, deque
 from collections.abc import Mapping
 from dataclasses import dataclass, field

@@ -10,8 +10,6 @@ the imported modules. A recording has one of two styles:
 evidence may be missing for that reason. A *life* is one run of a server, from a start to a crash.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from model_check.wire.acknowledgements import AcknowledgementChecks

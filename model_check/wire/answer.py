@@ -5,8 +5,6 @@ other public functions for that part of their answers. The *reading* of a record
 the implementation's fields were taken for which of Raft's.
 """
 
-from __future__ import annotations
-
 import os
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence

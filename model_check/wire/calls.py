@@ -9,9 +9,7 @@ milliseconds. A *life* numbers one run of a server, from a start to a crash, and
 number in the recording.
 """
 
-from __future__ import annotations
-
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 from msgspec import Struct
 
@@ -28,7 +26,7 @@ RESPONSES: Final = frozenset(
 """The kinds of one-way responses. `grant` and `refusal` answer a RequestVote, and `ack` and
 `rejection` an AppendEntries. A `response` shows nothing but its sender's term."""
 
-EntryIndexTerm: TypeAlias = tuple[int, int]
+type EntryIndexTerm = tuple[int, int]
 """The index and the term of an entry."""
 
 
@@ -172,6 +170,6 @@ class TappedReturn(_Tapped, tag=5):
 
 
 DELIVER, HANDLED = range(2)
-TappedEvent: TypeAlias = int | TappedRequest | TappedReturn | TappedApply | TappedStart
+TappedEvent = int | TappedRequest | TappedReturn | TappedApply | TappedStart
 """An event that the checks replay. An integer is ``2 * call + DELIVER`` for the start of a handler,
 or ``2 * call + HANDLED`` for its end. An integer packs several times faster than a pair."""

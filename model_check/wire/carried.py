@@ -4,8 +4,6 @@ There is one set for each term. The checks of quorums use it to find entries tha
 that the recording never shows: such an entry may be a membership change.
 """
 
-from __future__ import annotations
-
 from model_check.wire.calls import NO_TERM
 
 _MAX_GAPS = 64

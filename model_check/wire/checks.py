@@ -3,13 +3,11 @@
 The checks are in other modules, and all report to one `WireFindings`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from typing import Literal, NamedTuple, TypeAlias
+from typing import Literal, NamedTuple
 
-Citation: TypeAlias = tuple[int, str]
+type Citation = tuple[int, str]
 """A piece of evidence: a line number in the recording, and a remark on what that line shows."""
 
 ELECTION_REMARK = "it starts an election"
@@ -82,7 +80,7 @@ REASONS: Mapping[str, str] = {
 """The explanation that users see with a violation, by the name of the rule or property: what it
 requires, and what goes wrong without it."""
 
-WithheldTopic: TypeAlias = Literal[
+type WithheldTopic = Literal[
     "quorums", "hidden-change", "replaced-entry", "start", "snapshot", "resumed-term", "pre-votes"
 ]
 """The kind of evidence that a check lacks: who the voters are, whether they have changed without a

@@ -22,9 +22,7 @@ entry's term and a line that shows it. Fields may number entries differently; ad
 ``origins.FIELD.least`` converts an index to the lowest prevLogIndex that it can mean.
 """
 
-from __future__ import annotations
-
-from typing import Any, Literal, TypeAlias
+from typing import Any, Literal
 
 from model_check.wire.calls import NO_TERM, TappedApply, TappedRequest
 from model_check.wire.checks import COMMITTED_BY_ALL, WireFindings
@@ -40,7 +38,7 @@ from model_check.wire.storage import BLOCK_BITS, PackedTable
 from model_check.wire.voters import ANY_INDEX, HALF, MAJORITY, Matches
 from raft_ref.support.text import shortened
 
-_CommitSign: TypeAlias = Literal["announce", "snapshot", "apply"]
+type _CommitSign = Literal["announce", "snapshot", "apply"]
 """The ways in which a recording shows that a leader has committed an index."""
 _VERBS: dict[_CommitSign, str] = {
     "announce": "announces commit",

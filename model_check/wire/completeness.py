@@ -6,8 +6,6 @@ elected with lastLogIndex=4. `EntryTree.term_at` returns an entry's term and a l
 that shows it.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from model_check.wire.checks import Citation, WireFindings

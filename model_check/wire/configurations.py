@@ -5,8 +5,6 @@ changes, as etcd does. Both forms become a `MemberChange`, from which the checks
 Field names are compared in their `plain` form: in lower case, and without separators.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

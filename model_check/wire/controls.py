@@ -15,8 +15,6 @@ servers which have lost their state, in their own field names:
 The altered record is parsed and checked like any other.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from itertools import chain, islice
 from pathlib import Path

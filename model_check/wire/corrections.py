@@ -9,8 +9,6 @@ fails, the user states the *kind* of a method, or the field that has a role of F
     prev_log_index = "Base"
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Literal, get_args

@@ -18,8 +18,6 @@ A *life* is one run of a server, from a start to a crash. A *deviation* is a saf
 paper, which the user may allow.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import dataclass, field
 from typing import NamedTuple

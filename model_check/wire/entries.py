@@ -6,8 +6,6 @@ and 9. Entries that a request spells out get numbers here, so the checks see onl
 number is not a log index.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import chain
 from typing import Any

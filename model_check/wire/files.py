@@ -8,8 +8,6 @@ log output, are skipped; but an object with neither ``e`` nor a logger's field m
 them. Invalid input gives the verdict ``malformed`` rather than an exception.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from pathlib import Path

@@ -10,14 +10,12 @@ and 9. The flags of ``up`` are the recorder's statements about the implementatio
 trust. See ``spec/formats/wire_format.md``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
-from typing import Annotated, Any, Literal, TypeAlias
+from typing import Annotated, Any, Literal
 
 from msgspec import Meta, Struct
 
-ServerLabel: TypeAlias = int | str
+type ServerLabel = int | str
 
 
 class _WireRecord(Struct, tag_field="e", kw_only=True, omit_defaults=True, gc=False):
@@ -131,7 +129,7 @@ class ItemRecord(_WireRecord, tag="item", kw_only=True):
     v: Any
 
 
-WireRecord: TypeAlias = (
+WireRecord = (
     UpRecord
     | DownRecord
     | DiskErrorRecord
@@ -144,7 +142,7 @@ WireRecord: TypeAlias = (
     | ApplyRecord
     | ItemRecord
 )
-NumberedRecords: TypeAlias = Iterable[tuple[int, WireRecord]]
+type NumberedRecords = Iterable[tuple[int, WireRecord]]
 """Pairs of a line number and a record. The numbers are positive, and rise strictly."""
 
 

@@ -15,8 +15,6 @@ Two hints are given even without a stall: a follower accepts a heartbeat that do
 log, or rejects an entry that it has acknowledged. Both are safe, but often the first sign of a bug.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterator
 

@@ -13,8 +13,6 @@ since its effect may show before its reply. A reply counts from its arrival. Add
 Code that runs for every line compares with ``if``, since `max` and `min` took a tenth of the time.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import dataclass, field
 

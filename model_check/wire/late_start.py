@@ -14,8 +14,6 @@ been seen in term 3, all that it does in term 4 must be in the recording.
   reply bounds that. `unrecorded_matches` queries it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 

@@ -21,12 +21,10 @@ as ranges of *item numbers*, under which the recording stores them.
 empty log ends. `NO_TERM` stands for an absent term or index.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import dataclass, field
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple
 
 from model_check.wire.calls import NO_TERM, EntryIndexTerm, MemberChange, TappedItem, TappedRequest
 from model_check.wire.carried import CarriedIndexes
@@ -37,7 +35,7 @@ from model_check.wire.shapes import NotUnderstood
 from model_check.wire.storage import BLOCK_BITS, PackedTable
 
 _MAX_CHECKED_RANGES = 4096
-_Commands: TypeAlias = dict[int, tuple[Any, int]]
+_Commands = dict[int, tuple[Any, int]]
 """The commands at an index by their terms, each with its first line."""
 
 

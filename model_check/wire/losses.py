@@ -19,8 +19,6 @@ To *withhold* a finding is to make the verdict inconclusive in its place. `NO_TE
 unknown term.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Iterable
 

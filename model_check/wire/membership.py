@@ -23,8 +23,6 @@ The *tree* has the leaders' logs, as far as their requests show them. `NO_TERM` 
 and index, and `ANY_INDEX` above.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterator
 from copy import copy
 from functools import lru_cache

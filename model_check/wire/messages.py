@@ -9,8 +9,6 @@ A *life* is one run of a server, from a start to a crash. `NO_TERM` stands for a
 index.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator
 from itertools import islice

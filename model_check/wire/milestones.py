@@ -6,8 +6,6 @@ commit, and an election after a commit. `model_check.adequacy` makes the verdict
 needed one is missing.
 """
 
-from __future__ import annotations
-
 from model_check.wire.all_checks import AllChecks
 from model_check.wire.calls import NO_TERM
 from model_check.wire.recording import WireRecording

@@ -6,8 +6,6 @@ that its sender matches the leader of term 2 up to index 7. Here it gets the kin
 separators.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from functools import lru_cache

@@ -19,8 +19,6 @@ A request's ``index`` and ``index_term`` are its prevLogIndex and prevLogTerm, o
 its lastLogIndex and lastLogTerm. Its ``runs`` are its entries, which go up to the index ``end``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
 from typing import Any, NamedTuple

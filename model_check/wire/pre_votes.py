@@ -18,8 +18,6 @@ accepts both until a quorum of grants shows the first convention. Recordings in 
 known to use the first.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import dataclass, field
 

@@ -5,8 +5,6 @@ such a line's event, its fields under the implementation's own names, and a rema
 Names and values come from the user's file, so each is cut to a fixed length.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 

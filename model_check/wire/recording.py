@@ -15,10 +15,8 @@ A *life* is one run of a server, from a start to a crash; `servers` has each ser
 and `owners` each life's server. A *gap* says that messages may be missing from its line on.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
-from typing import Any, Literal, NamedTuple, TypeAlias
+from typing import Any, Literal, NamedTuple
 
 import msgspec
 
@@ -63,7 +61,7 @@ from model_check.wire.storage import BLOCK_BITS, PAGE, PackedList, PackedTable
 
 _IN_ORDER = 'write the lines "send", "deliver", "handled" and "return" of a call in this order'
 _MAX_UNREAD = 20
-_CallState: TypeAlias = TappedCall | TappedReply | UnansweredCall | Literal[False]
+type _CallState = TappedCall | TappedReply | UnansweredCall | Literal[False]
 _REQUESTS = TappedRequest | bool
 _CALLS = TappedCall | TappedReply | UnansweredCall | bool
 

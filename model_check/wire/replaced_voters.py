@@ -14,8 +14,6 @@ makes the verdict inconclusive. If changes take effect on append, old voters can
 the change itself, which is safe, and so is never a violation.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from typing import NamedTuple
 

@@ -5,10 +5,8 @@ the messages that prove them, and says how the implementation's fields were read
 also the descriptions in the JSON schema.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
-from typing import Any, Literal, TypeAlias, get_args
+from typing import Any, Literal, get_args
 
 from msgspec import field
 from msgspec.structs import replace
@@ -16,7 +14,7 @@ from msgspec.structs import replace
 from model_check.adequacy import OF_RECORDING, Adequacy, adequacy
 from model_check.output.report import Count, Report, ReportPart
 
-WireVerdictName: TypeAlias = Literal["violates", "malformed", "inconclusive", "conforms"]
+WireVerdictName = Literal["violates", "malformed", "inconclusive", "conforms"]
 """The possible verdicts, from the worst to the best."""
 
 

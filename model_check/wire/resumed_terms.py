@@ -12,8 +12,6 @@ A *life* is one run of a server, from a start to a crash. ``late_start`` is None
 recording began in a running cluster.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from model_check.wire.acknowledgements import RequiredEntry

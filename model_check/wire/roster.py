@@ -4,8 +4,6 @@ An ``up`` record begins a *life*, one run of a server up to its crash. Other rec
 sender by the number of its life. The optional ``cluster`` record declares the first voters.
 """
 
-from __future__ import annotations
-
 from model_check.wire.format import ClusterRecord, MalformedWire, ServerLabel, UpRecord
 from raft_ref.support.limits import MAX_SERVERS
 

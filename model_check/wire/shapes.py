@@ -17,15 +17,13 @@ in a successful reply may acknowledge only part of the request, and an unknown f
 may make it a pre-vote.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from functools import lru_cache
 from operator import itemgetter
-from typing import Any, TypeAlias
+from typing import Any
 
 from model_check.inputs.loggers import plain
 from model_check.wire.corrections import FieldCorrections
@@ -48,8 +46,8 @@ from raft_ref.support.field_names import (
 )
 from raft_ref.support.text import listed
 
-FieldPath: TypeAlias = tuple[str, ...]
-FieldGetter: TypeAlias = Callable[[Mapping[str, Any]], Any]
+type FieldPath = tuple[str, ...]
+type FieldGetter = Callable[[Mapping[str, Any]], Any]
 
 _MOST_SHAPES = 4096
 _NUMBER = re.compile(r"0|-?[1-9][0-9]{0,19}")
@@ -446,5 +444,5 @@ def _getter(path: FieldPath, wanted: FieldRole) -> FieldGetter:
 def _literal(text: str) -> object:
     try:
         return json.loads(text)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return text

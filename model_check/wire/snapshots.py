@@ -7,8 +7,6 @@ start has ``"async_snapshots": false``. `losses` compares the snapshots with the
 votes. If a snapshot is missing, but its installation was not proved, the verdict is inconclusive.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from typing import NamedTuple
 

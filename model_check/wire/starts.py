@@ -4,8 +4,6 @@ A server may send from its constructor, before the recorder has written the ``up
 life. So ``send, deliver, up`` becomes ``up, send, deliver``. Records keep their line numbers.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from model_check.wire.format import DeliverRecord, MalformedWire, UpRecord, WireRecord

@@ -5,19 +5,15 @@ packed with msgspec, which is several times faster than pickling single objects.
 take the type of their values (``kind``), which msgspec needs to unpack them.
 """
 
-from __future__ import annotations
-
 import pickle
 from collections.abc import Iterator
 from functools import cache
 from itertools import chain
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 import msgspec
 
 from model_check.trace.spilling import SpillingDict
-
-ValueT = TypeVar("ValueT")
 
 BLOCK_BITS = 8
 """The base-2 logarithm of the block size: 256 consecutive keys are packed together."""
@@ -43,7 +39,7 @@ class _PackedBlocks:
         self._packed = self._packed or SpillingDict(in_memory=8)
         try:
             self._packed[number] = False, msgspec.msgpack.encode(block)
-        except (OverflowError, UnicodeError):  # a huge number, or half of a surrogate pair
+        except OverflowError, UnicodeError:  # a huge number, or half of a surrogate pair
             self._packed[number] = True, pickle.dumps(block)
 
     def get(self, number: int) -> Any:
@@ -54,7 +50,7 @@ class _PackedBlocks:
         return pickle.loads(data) if is_pickled else self._decode(data)  # noqa: S301 - our own
 
 
-class PackedTable(dict[int, dict[int, ValueT]]):
+class PackedTable[ValueT](dict[int, dict[int, ValueT]]):
     """A table of values by integer key, which keeps only the most recently loaded blocks in memory.
 
     ``table[number >> BLOCK_BITS]`` is the block that has ``number``. Look it up anew for each
@@ -96,7 +92,7 @@ class PackedTable(dict[int, dict[int, ValueT]]):
         return self[number >> BLOCK_BITS].get(number)
 
 
-class PackedList(Generic[ValueT]):
+class PackedList[ValueT]:
     """An append-only list. The caller appends to `recent`, and calls `pack` from time to time."""
 
     def __init__(self, kind: Any) -> None:

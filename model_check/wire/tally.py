@@ -8,8 +8,6 @@ If the recording began in a running cluster (a *late start*), votes may be missi
 server that ``was_seen_below`` their term, that is, in an earlier term, must be there.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 
 from model_check.wire.calls import TappedRequest

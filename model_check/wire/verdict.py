@@ -7,8 +7,6 @@ message. Two leaders of one term remain a violation. Without such a violation, t
 ``inconclusive``.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterator
 from typing import Any

@@ -4,10 +4,8 @@ The checks of recorded messages use it to count votes, and to find the index tha
 commit.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
-from typing import Final, NamedTuple, TypeAlias
+from typing import Final, NamedTuple
 
 from model_check.wire.calls import NO_TERM
 from model_check.wire.format import ServerLabel
@@ -17,7 +15,7 @@ ANY_INDEX: Final = 1 << 62
 HALF, MAJORITY, ALL = range(3)
 """The shares of the voters that a quorum may need. Of four voters, they are 2, 3 and 4; of five, 3,
 3 and 5. The formula in `quorum_index` relies on the values 0 and 1."""
-Matches: TypeAlias = Mapping[ServerLabel, int]
+type Matches = Mapping[ServerLabel, int]
 """By server, the highest index that it holds."""
 
 

@@ -9,8 +9,6 @@ made again as if the accepted bug were fixed: no crash loses the files that the 
 finding that remains has another cause.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

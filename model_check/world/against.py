@@ -26,13 +26,11 @@ A finding's *signature* is its identity across runs. An *unusual condition* is a
 a torn write. A *limit* is a stall that the Raft does not promise to avoid.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Callable, Container, Iterable, Sequence
 from dataclasses import dataclass, field
 from itertools import count, cycle, islice
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from model_check.findings.base import OldEvidence, OldViolations, kind_of
 from model_check.findings.races import accepts
@@ -59,9 +57,7 @@ PAIRS_AT_ONCE = 2
 """The maximum number of pairs in one test, the further pairs for each unit of `PairedTest.lead`,
 and the pairs that run in parallel."""
 
-MakeRuns: TypeAlias = Callable[
-    [Sequence[tuple[Harness, int]]], Iterable[frozenset[Signature] | None]
-]
+type MakeRuns = Callable[[Sequence[tuple[Harness, int]]], Iterable[frozenset[Signature] | None]]
 """Makes a run for each harness and seed, and returns the signatures of each run's findings;
 None for a run that has no finding and cannot be judged."""
 

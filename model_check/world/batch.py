@@ -14,8 +14,6 @@ The *world* is the simulator for a user's own Raft. Similar findings form a *gro
 further usual runs that would fit into its time.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import Future

@@ -8,8 +8,6 @@ answers and states look for the bug, and the check cannot pass until the user ha
 question.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 from dataclasses import replace

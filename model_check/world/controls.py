@@ -9,8 +9,6 @@ The world's ``controls.go`` causes the damage. A judge counts only if it names t
 rule on restarts would notice lost files, but not a Raft that loses an entry in any other way.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from pathlib import Path

@@ -10,8 +10,6 @@ the finding needs a fault of a disk, a further repetition reports the calls on f
 calls count only if its records are those of the finding's run.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence, Set
 from dataclasses import replace
 from itertools import count, islice

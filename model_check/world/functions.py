@@ -6,8 +6,6 @@ or a blocked goroutine is identified by the function in which it occurs. A chang
 extracts or inlines that function must not make an old finding new.
 """
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

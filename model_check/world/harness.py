@@ -6,8 +6,6 @@ runs in a general one, the *world*, which starts the user's *adapter* program as
 `model_check.world.runs` turns a `Harness` into a process and its variables.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime, timedelta
 from pathlib import Path

@@ -11,8 +11,6 @@ judges serve both, so they give each `Advice` as a key, and the user's `Kit` wor
 A new key needs words in both tables, as ``tests/world/test_kits.py`` checks.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from model_check.support.advice import Advice, AdviceWords

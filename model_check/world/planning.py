@@ -10,8 +10,6 @@ A finding's *signature* is its identity across runs, and the *baseline* lists th
 accepts. *Scenes* are scripted runs. A *hasty* run is cut if the cluster does not recover soon.
 """
 
-from __future__ import annotations
-
 import hashlib
 import tempfile
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
@@ -20,7 +18,6 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from itertools import chain, islice
 from pathlib import Path
-from typing import TypeVar
 
 from model_check.findings.consequence import FailOn
 from model_check.findings.signature import Baseline, Signature
@@ -35,8 +32,6 @@ from model_check.world.runs import HarnessRun, RunManner, run_and_check
 from model_check.world.scenes import HASTY, patient_seed, scene_seeds
 from model_check.world.tally import SimilarViolations
 from model_check.world.upgrades import with_upgrades
-
-_ResultT = TypeVar("_ResultT")
 
 RUNS = {"quick": 500, "standard": 4_000, "deep": 40_000}
 """The number of runs, by the value of ``--depth``."""
@@ -169,18 +164,18 @@ class Runner:
             self.deadline.check()
             yield found
 
-    def _results(
+    def _results[ResultT](
         self,
-        make: Callable[..., _ResultT],
+        make: Callable[..., ResultT],
         runs: Iterable[tuple[Harness, int]],
-        begun: dict[int, Future[_ResultT]],
-    ) -> Iterator[_ResultT]:
+        begun: dict[int, Future[ResultT]],
+    ) -> Iterator[ResultT]:
         pool = self.pool
         others = (self.directory, self.search.unusual, self.search.options)
         if pool is None:
             return (make(*run, *others) for run in runs)
 
-        def start(run: tuple[int, tuple[Harness, int]]) -> Future[_ResultT]:
+        def start(run: tuple[int, tuple[Harness, int]]) -> Future[ResultT]:
             with leaving_interrupts_to_the_parent():
                 return begun.setdefault(run[0], pool.submit(make, *run[1], *others))
 

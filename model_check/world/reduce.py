@@ -12,8 +12,6 @@ The first attempt drops all settings, that is, resets them to their defaults. La
 alternate between dropping several, and dropping the single setting that was tried least often.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
@@ -21,7 +19,6 @@ from functools import partial
 from itertools import chain, count, repeat
 from pathlib import Path
 from random import Random
-from typing import TypeAlias
 
 from model_check.findings.races import accepts
 from model_check.findings.settings import changed_settings
@@ -38,7 +35,7 @@ REDUCING_RUNS_IF_KNOWN = 2
 _TRIES = 16
 """The number of failed attempts to drop a setting, after which it is kept."""
 
-MakeRun: TypeAlias = Callable[[int, Mapping[str, str]], HarnessRun]
+type MakeRun = Callable[[int, Mapping[str, str]], HarnessRun]
 """Makes the run of a seed with some options, in files of its own."""
 
 

@@ -6,8 +6,6 @@ then proves nothing. So such a replay goes on with the same faults and other tim
 inconclusive if none shows the finding.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path

@@ -19,8 +19,6 @@ event such as a failed write; the *unusual* ones identify known races. A finding
 its identity across runs, whose ``needs`` are the conditions met before it.
 """
 
-from __future__ import annotations
-
 import re
 import sys
 from collections.abc import Iterator, Mapping, Sequence

@@ -5,8 +5,6 @@ first of a check follow scripts, so that certain situations always occur. A scen
 of the seed, so it is repeated, compared with a base and saved like any other run.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from model_check.world.sources import RunFinding

@@ -13,8 +13,6 @@ A finding's *signature* is its identity across runs, and the *baseline* lists th
 accepts. A *cause* is one presumed bug, with its groups.
 """
 
-from __future__ import annotations
-
 import tempfile
 from collections import Counter
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence

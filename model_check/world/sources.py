@@ -11,13 +11,11 @@ harness's name for a violation that it recognises directly. A *stall* is a clust
 recover.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Container, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import Literal, NamedTuple, TypeAlias
+from typing import Literal, NamedTuple
 
 import msgspec
 
@@ -37,7 +35,7 @@ from model_check.world.runner.process import PANIC, EndedRun
 from model_check.world.steps import BrokenStep
 from raft_ref.support.text import abridged
 
-FindingSource: TypeAlias = Literal["wire", "history", "harness"]
+type FindingSource = Literal["wire", "history", "harness"]
 """The record that proves a finding."""
 
 STALE_READ = "LinearizableReads"

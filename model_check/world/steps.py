@@ -13,8 +13,6 @@ Each step is translated into the reference's states and events. `observe` adds t
 history that the rules need, such as the votes received.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import Literal, NamedTuple, get_args

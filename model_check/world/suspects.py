@@ -10,8 +10,6 @@ has *effects*, such as a sync, that the faulty code probably has, and *words* th
 contain. ``needs`` are the conditions, such as a restart, that the finding seems to depend on.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence, Set
 from math import inf, nextafter
 

@@ -21,8 +21,6 @@ for a user's own Raft, whose crashes may lose unsynced data; the *form* of a los
 without numbers. The *base* is the build before the user's change.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
@@ -30,7 +28,6 @@ from functools import partial, reduce
 from itertools import chain
 from operator import or_
 from pathlib import Path
-from typing import TypeAlias, TypeVar
 
 from model_check.findings.conditions import LOST_WRITE
 from model_check.findings.consequence import (
@@ -49,9 +46,7 @@ from model_check.world.judges.notes import LossNote
 from model_check.world.runs import HarnessRun
 from model_check.world.sources import RunFinding
 
-_KeyT = TypeVar("_KeyT")
-
-RunCounts: TypeAlias = Counter[frozenset[Signature]]
+type RunCounts = Counter[frozenset[Signature]]
 """The number of runs for each set of findings, whether or not the baseline accepts them."""
 
 
@@ -211,8 +206,8 @@ def _example_order(group: SimilarViolations) -> tuple[float, ...]:
     return group.severity, is_upgrade, options, needs_harness, faults, time, finding.line
 
 
-def _merge_into(
-    groups: dict[_KeyT, SimilarViolations], key: _KeyT, group: SimilarViolations
+def _merge_into[KeyT](
+    groups: dict[KeyT, SimilarViolations], key: KeyT, group: SimilarViolations
 ) -> None:
     """Add ``group`` to the group at ``key``, keeping the better example."""
     if earlier := groups.get(key):

@@ -6,8 +6,6 @@ one on the new code. The same run without the base's adapter, or by the base's h
 restarts, but only one version.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 from pathlib import Path

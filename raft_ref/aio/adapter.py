@@ -16,8 +16,6 @@ run without faults has shown about this Raft. A reported state lists the events 
 their turn as ``due``, and those that would have an effect now as ``offered``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from hashlib import blake2b
 from typing import Any

@@ -9,8 +9,6 @@ The trial reports no bugs. If the Raft raises an exception in it, the check meet
 reports it with a run.
 """
 
-from __future__ import annotations
-
 import traceback
 from contextlib import ExitStack, suppress
 

@@ -4,18 +4,15 @@
 holds for a whole run, and a finding names it only if the run passes without it.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from hashlib import blake2b
 from itertools import pairwise
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from raft_ref.adapter import Json, Unsupported
 from raft_ref.aio.traits import Traits
 
-_Entry = TypeVar("_Entry")
 LARGEST_BUFFER = 4 << 20
 """The size to which the send buffer of a socket can grow."""
 UNCHOSEN = "unchosen"
@@ -55,12 +52,12 @@ class Choices(NamedTuple):
                 raise Unsupported(f"{option} is {value!r}: give {' or '.join(_VALUES[option])}")
         return cls(chosen[_ORDER], chosen[_READS] == "true", int(chosen[_BUFFER]))
 
-    def ordered(
-        self, entries: Iterable[_Entry], name_of: Callable[[_Entry], Any], server: int
-    ) -> list[_Entry]:
+    def ordered[Entry](
+        self, entries: Iterable[Entry], name_of: Callable[[Entry], Any], server: int
+    ) -> list[Entry]:
         """Return the entries of a directory at ``server``, in the order of their listing."""
 
-        def key(entry: _Entry) -> bytes:
+        def key(entry: Entry) -> bytes:
             name = os.fsencode(name_of(entry))
             return blake2b(name, salt=b"%d" % server).digest() if self.order == "hashed" else name
 

@@ -5,8 +5,6 @@ snapshot.
 (`Process`). Some only let virtual time pass, since a Raft may answer a client only after a sleep.
 """
 
-from __future__ import annotations
-
 from raft_ref.aio import timers
 from raft_ref.aio.process import Process
 

@@ -8,8 +8,6 @@ One event may cause several steps. Its results are reported with the last of the
 checker has seen the commit before the answer.
 """
 
-from __future__ import annotations
-
 from raft_ref.adapter import Json
 from raft_ref.aio.clients import SHARED_KEY, compares
 from raft_ref.aio.process import Process

@@ -8,8 +8,6 @@ followers. It is safe if those are *loyal*, and elect nobody else meanwhile, or 
 waits until it has ended. The numbers passed to the reads only tell them apart.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import NoReturn
 

@@ -8,8 +8,6 @@ The ``traits`` are what a run before the check has shown about this Raft. A *lea
 answer a read without asking its followers.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable, Mapping
 from functools import partial

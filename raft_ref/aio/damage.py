@@ -5,8 +5,6 @@ the server is down. Both must guess where to strike. A file's name and content s
 the log, and an entry is found by searching for its command, such as ``v3``.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Collection, Mapping, Sequence

@@ -7,8 +7,6 @@ restores that copy. `sandbox.sqlite_syncs` and `sandbox.shelves` say when the li
 All paths here are those in the server's private directory; see `files`.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass

@@ -10,8 +10,6 @@ argument, and ``weight`` says how often a random run chooses it. A ``listed_only
 only where a server's state lists it. One that ``arms`` has its effect in a later event.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 
 from raft_ref.adapter import AdapterServer, Json, Unsupported

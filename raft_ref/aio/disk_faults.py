@@ -8,8 +8,6 @@ many calls *pass* before it. The *trial* is a run without faults before the chec
 Raft's calls were counted.
 """
 
-from __future__ import annotations
-
 import copy
 import errno
 import os
@@ -17,7 +15,7 @@ from collections import Counter
 from collections.abc import Callable, Collection
 from difflib import get_close_matches
 from functools import partial
-from typing import Any, NoReturn, TypeVar
+from typing import Any, NoReturn
 
 from raft_ref.adapter import FailingDisk, Json, Unsupported
 from raft_ref.aio import damage
@@ -27,8 +25,6 @@ from raft_ref.aio.losses import CHOICE_BITS, Loss, next_change
 from raft_ref.aio.server import Damage, Server, defines
 from raft_ref.aio.snapshot import Snapshot
 from raft_ref.aio.traits import StorageTraits, Traits
-
-_Result = TypeVar("_Result")
 
 FAULTS = (
     *("write_errors", "sync_errors", "read_errors", "reordered_writes", "reordered_completions"),
@@ -182,13 +178,13 @@ class DiskFaults(FailingDisk):
 
     # --- calls -----------------------------------------------------------------------------------
 
-    def attempt(
+    def attempt[Result](
         self,
         call: str,
         name: str,
-        effect: Callable[[], _Result],
+        effect: Callable[[], Result],
         instead: Callable[[int], object],
-    ) -> _Result:
+    ) -> Result:
         """Return the result of ``effect``, or raise `OSError`. ``call`` is the kind of the function
         ``name``. If it fails, ``instead`` gets its effect: 0 for none, 1 for all, 2 for some."""
         self.counts[call] += 1

@@ -8,12 +8,10 @@ election (*campaigns*) later than the other, the message has reset the timer.
 `adapter` reports the result with the step. `sample_timeouts` shows whether timeouts are random.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from functools import cache, lru_cache
 from itertools import islice
-from typing import Any, TypeAlias
+from typing import Any
 
 from raft_ref.aio import timers
 from raft_ref.aio.loop import INSTANT
@@ -22,7 +20,7 @@ from raft_ref.aio.messages import OTHER, REQUESTS
 from raft_ref.aio.process import Process
 from raft_ref.aio.snapshot import Snapshot
 
-History: TypeAlias = tuple[tuple[Any, ...], ...]
+type History = tuple[tuple[Any, ...], ...]
 """The arguments of each `Machine.run` since a server's first start."""
 
 LONGEST_HISTORY = 2

@@ -5,8 +5,6 @@ term that each entry would have: that of the leader which has appended it. A lea
 these terms to the other servers, beside the Raft's own data.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import Any
 

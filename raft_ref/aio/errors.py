@@ -8,8 +8,6 @@ The rest of this module walks the stack, to tell the user's frames from those of
 and installed packages, and has the exceptions that the user's code may see or raise.
 """
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import linecache
@@ -21,14 +19,13 @@ from collections.abc import Callable, Iterable, Iterator
 from functools import cache
 from itertools import islice, takewhile
 from types import CodeType, FrameType
-from typing import Any, NoReturn, TypeVar
+from typing import Any, NoReturn
 
 from raft_ref.adapter import Unsupported
 from raft_ref.aio.files import using
 from raft_ref.support import packages
 from raft_ref.support.refusals import refusal_line
 
-_Result = TypeVar("_Result")
 _STANDARD_LIBRARY = os.path.dirname(os.__file__) + os.sep
 _KIT = os.path.dirname(os.path.dirname(__file__)) + os.sep
 _DENIED = re.compile(r"Permission denied|os error 13\b|^(CantOpen|ReadOnly)Error")
@@ -147,7 +144,7 @@ def _users_line(lines: Iterable[tuple[FrameType, int]]) -> str:
     return f"{place(frame, line)}: `{source_line(frame, line)}`"
 
 
-def call_for(origin: str, function: Callable[[], _Result]) -> _Result:
+def call_for[ResultT](origin: str, function: Callable[[], ResultT]) -> ResultT:
     """Call a function that the `place` ``origin`` has scheduled. A refusal names that place if the
     function is not the user's."""
     _origins.append(f"a call scheduled by {origin}")

@@ -9,8 +9,6 @@ These trials report no bug. If the Raft fails in one, the check gets that fault,
 failure with a run.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from copy import deepcopy
 from dataclasses import replace
@@ -90,7 +88,7 @@ def _large_sizes(setup: Setup) -> tuple[int, str]:
                 if _is_seen(cluster, leader, f"v{count + 2}", LARGE_SIZES[count]) is False:
                     raise NewTrait
                 count += 1
-    except (Unsupported, NewTrait):
+    except Unsupported, NewTrait:
         most = count
         why = "the kit cannot read their messages"
     except Exception:  # noqa: S110 - the check meets it again

@@ -8,8 +8,6 @@ A failed ``fsync`` drops the changed bytes, as Linux does: they stay readable un
 only a rewrite makes them durable.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from raft_ref.aio.losses import next_change

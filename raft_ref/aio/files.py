@@ -9,8 +9,6 @@ configuration file must be.
 on the files of the running server, `Files.current`.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import shutil

@@ -4,8 +4,6 @@ ext4 and XFS write all such changes to one journal. So a sync that needs one of 
 earlier ones, and a power loss takes only the latest. All paths are private ones.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 import stat

@@ -5,8 +5,6 @@ Real clocks exclude that. So a read that such a lease may have justified is mark
 The packets carry the times, which the Raft never sees.
 """
 
-from __future__ import annotations
-
 from raft_ref.aio.messages import APPEND_REPLY, LEADER_REQUESTS, OTHER, Message
 from raft_ref.aio.process import Process
 

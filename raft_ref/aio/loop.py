@@ -11,8 +11,6 @@ thereby decides all that a real loop leaves to chance:
 `process` drives the loop, and reads the Raft's state between callbacks.
 """
 
-from __future__ import annotations
-
 import asyncio
 import heapq
 import sys

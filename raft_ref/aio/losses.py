@@ -5,8 +5,6 @@ that undoes it. At a restart, `machine` passes them to `lose`. The checker choos
 numbers, which kinds are at risk (`PowerLoss`) and which of the newest changes survive anyway.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterable, Iterator
 from enum import IntEnum

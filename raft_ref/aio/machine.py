@@ -10,8 +10,6 @@ The ``traits`` are what such experiments, the *trial*, have shown about the Raft
 They change only while ``is_learning``. A *job* is unfinished work, mostly a write in an executor.
 """
 
-from __future__ import annotations
-
 import copy
 import sys
 from collections import Counter
@@ -19,7 +17,7 @@ from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager, nullcontext
 from dataclasses import dataclass, field
 from functools import partial
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 from raft_ref.aio import client_events, timers
 from raft_ref.aio.choices import Choices
@@ -36,7 +34,6 @@ from raft_ref.aio.snapshot import INITIAL, Snapshot
 from raft_ref.aio.stopping import copy_of_disk
 from raft_ref.aio.traits import Traits
 
-_Result = TypeVar("_Result")
 DEFAULT_THRESHOLD = 2
 """The `Server.snapshot_threshold` of the trial, and of runs that draw none."""
 _UPTIME = 1000.0
@@ -111,7 +108,7 @@ class Machine:
                 self.faults.damage_record(server, before, damage)
         self.run(Process.start, before)
 
-    def run(self, event: Callable[..., _Result], *args: Any) -> _Result:
+    def run[Result](self, event: Callable[..., Result], *args: Any) -> Result:
         """Call ``event`` with the process and ``args``. If the server stops, return None."""
         process = self.process
         process.sent = []
@@ -134,7 +131,7 @@ class Machine:
             process.traits.reads_threshold |= process.server._has_read_threshold
             is_asked = event is client_events.take_snapshot
             process.traits.compacts_unasked |= process.state.snapshot_index > 0 and not is_asked
-        return cast("_Result", result)
+        return cast("Result", result)
 
     def _waits_for_storage(self, event: object) -> bool:
         """Whether the Raft stores the event's changes on a timer, for which time must pass."""

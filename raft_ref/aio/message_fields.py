@@ -6,8 +6,6 @@ RequestVote, with the term 3. `messages` builds a `Content` of each message that
 decides from it what to report to the checker.
 """
 
-from __future__ import annotations
-
 import ast
 import enum
 import json

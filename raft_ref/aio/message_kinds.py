@@ -5,8 +5,6 @@ the rules of Raft are checked on. `messages` derives them. Its ``packet`` has th
 which the receiver gets unchanged.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Hashable
 from dataclasses import dataclass, field

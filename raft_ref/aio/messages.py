@@ -14,8 +14,6 @@ connection or call that carries it, if any; a reply on its request's channel is 
 ``offsets`` convert the Raft's indexes to ones that begin at 1.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Hashable
 from typing import Any

@@ -4,8 +4,6 @@ A file that a server writes in the trial is hidden anyway. But a Raft may save o
 at its shutdown. Such a file differs from a configuration: without it, a server starts with less.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterable, Sized
 from contextlib import suppress

@@ -14,8 +14,6 @@ mostly a call of an executor that writes. ``faults`` and ``stopping`` are None u
 turned on disk faults.
 """
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import inspect

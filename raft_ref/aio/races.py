@@ -9,8 +9,6 @@ step is part of a finding. It decides no verdict.
 The bytecode of the waiting functions shows which of them may have read the state.
 """
 
-from __future__ import annotations
-
 import dis
 import re
 from functools import cache

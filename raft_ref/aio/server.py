@@ -6,8 +6,6 @@ let more be checked. Passed to `raft_ref.aio.serve`, it runs with simulated time
 This package, the *kit*, does the rest.
 """
 
-from __future__ import annotations
-
 import importlib
 import inspect
 import sys

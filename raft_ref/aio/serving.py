@@ -6,8 +6,6 @@ standard input. `_Starter` makes each server, after a first trial run has shown 
 behaves (`calibration`).
 """
 
-from __future__ import annotations
-
 import gc
 import logging
 import os

@@ -4,12 +4,9 @@ The first kind is work in progress, like a call of an executor: its end is an ev
 other messages may arrive before it, and the server does not crash in between.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
-from typing import TypeAlias
 
-Site: TypeAlias = tuple[str, int]
+type Site = tuple[str, int]
 """The file and line of a call, such as one of `asyncio.sleep`."""
 
 

@@ -4,8 +4,6 @@
 returns a sentence for the report. `serving` calls it only if the first trial run has taken long.
 """
 
-from __future__ import annotations
-
 import signal
 import traceback
 from collections import Counter

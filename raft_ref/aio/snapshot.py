@@ -5,14 +5,12 @@ from the user's Raft after each callback, with indexes from 1 and servers as num
 compares two of them to see what a step has changed, and reports them to the checker.
 """
 
-from __future__ import annotations
-
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from raft_ref.adapter import Json
 
-Log: TypeAlias = list[Json]
-Base: TypeAlias = tuple[int, int]
+Log = list[Json]
+type Base = tuple[int, int]
 """The index and the term of the last entry that a log has discarded."""
 NO_BASE: Base = 0, 0
 

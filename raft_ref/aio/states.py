@@ -12,8 +12,6 @@ Their ``offsets`` are added to the Raft's indexes and terms. The *base* of a log
 term just before its first entry.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections import Counter

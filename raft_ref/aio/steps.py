@@ -11,8 +11,6 @@ current event delivers. The role ``pre_candidate`` is that of a server whose ele
 begun.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace

@@ -5,8 +5,6 @@ correct reaction. `Stopping` is a context manager around each event of a `Proces
 failed, it turns such an exception into the state "stopped", which lasts until the next restart.
 """
 
-from __future__ import annotations
-
 import copy
 from types import TracebackType
 from typing import Any, NoReturn, Protocol

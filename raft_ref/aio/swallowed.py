@@ -5,8 +5,6 @@ only if the clause reports it, belongs to the user's class, or leaves the reques
 Any other gets a note, which may explain a later finding.
 """
 
-from __future__ import annotations
-
 import ast
 import linecache
 import re

@@ -9,8 +9,6 @@ The ``traits`` are what a run before the check has shown about this Raft. A *tic
 one timer. A *job* is unfinished work, mostly a write in an executor.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 

@@ -6,8 +6,6 @@ thrown away. It fills in one `Traits`, which all servers of the check share. For
 Raft's indexes begin at 0. In the docstrings below, "it" is the Raft.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import dataclass, field
 from math import inf

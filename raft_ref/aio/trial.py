@@ -6,8 +6,6 @@ left. On the way, this module notices messages that the kit cannot read. The che
 advice, since it would otherwise report a correct Raft.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager

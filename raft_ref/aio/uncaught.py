@@ -4,8 +4,6 @@ asyncio reports one only when its future is collected, which may be never. But t
 read it some events later, as after ``gather(..., return_exceptions=True)``.
 """
 
-from __future__ import annotations
-
 import dis
 import traceback
 from collections.abc import Iterator

@@ -6,8 +6,6 @@ trial could not confirm it, a run without findings is inconclusive. `declaration
 a sentence for each such guess, which says what the user can do to settle it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from raft_ref.aio.clients import shows_clients

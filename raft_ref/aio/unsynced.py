@@ -11,8 +11,6 @@ that has made a change. A file's ``synced`` is its durable content, or None if i
 change. After a kill, which loses nothing, the next process *inherits* the unsynced changes.
 """
 
-from __future__ import annotations
-
 import os
 import stat
 from collections.abc import Callable, Iterator

@@ -6,8 +6,6 @@ checker's commands in such a value. Those are texts such as ``v3``, so they can 
 however the Raft has wrapped or encoded them.
 """
 
-from __future__ import annotations
-
 import dataclasses
 import enum
 import json

@@ -4,8 +4,6 @@ It does the same as ``raft-ref cluster node --config FILE``, but starts faster, 
 import the rest of the command line.
 """
 
-from __future__ import annotations
-
 import sys
 from argparse import ArgumentParser
 from pathlib import Path

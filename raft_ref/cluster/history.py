@@ -5,16 +5,14 @@ began and ended. After the run, `model_check.cluster` checks that it is lineariz
 must know whether a command was applied, was certainly not, or may have been: its `Certainty`.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from raft_ref.cluster.server.commands import Words
 from raft_ref.cluster.server.replies import NOT_DONE, UNKNOWN, Failed, Reply
 from raft_ref.cluster.server.timers import Seconds
 
-Certainty: TypeAlias = Literal["ok", "failed", "unknown"]
+type Certainty = Literal["ok", "failed", "unknown"]
 """ok: applied. failed: never applied. unknown: it may have been, or may yet be."""
 
 

@@ -5,8 +5,6 @@ in the replies. `Workload` never writes a value twice, so each read names the wr
 `counting` gives a command whose n-th reply must be n, which exposes a lost or a repeated write.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from random import Random

@@ -15,8 +15,6 @@ name. They are launchers: each sets the path, and then starts a function of the 
 - `class_adapter` runs a class from a test file as an adapter, with `definitions` and `stand_ins`.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 import time

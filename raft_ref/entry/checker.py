@@ -4,8 +4,6 @@ The test's process belongs to the project under test, where `model_check` and `s
 of that project. So it must not import the checker.
 """
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """An adapter process for a class in any file, such as a test module; see `raft_ref.testing`."""
 
-from __future__ import annotations
-
 import argparse
 import atexit
 import gc

@@ -1,7 +1,5 @@
 """The console script ``raft-ref``. It catches and reports internal errors."""
 
-from __future__ import annotations
-
 import io
 import shlex
 import sys

@@ -1,7 +1,5 @@
 """Describes the user's loaded code, so that two processes can tell whether theirs is the same."""
 
-from __future__ import annotations
-
 import os
 import sys
 from types import FunctionType, MethodType, ModuleType

@@ -1,7 +1,5 @@
 """Keeps the run of a test's bug in the project, where CI can upload it for a replay."""
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

@@ -4,8 +4,6 @@ The name ``spec`` stays the project's. Our package is loaded under another name,
 statements of our own modules are redirected to it.
 """
 
-from __future__ import annotations
-
 import builtins
 import os
 import sys

@@ -7,8 +7,6 @@ pytest loads this module in every environment in which raft-ref is installed. So
 the checker, which runs in a process of its own (see `raft_ref.entry.checker`).
 """
 
-from __future__ import annotations
-
 import os
 import shlex
 import sys

@@ -4,8 +4,6 @@ A check starts a dozen adapter processes. Importing pytest and hypothesis in eac
 than finding a usual bug.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -15,8 +15,6 @@ like any other. So a wrong hint can cost time, but not safety. Nothing is acknow
 committed because of a hint, and no rule of the specification mentions hints.
 """
 
-from __future__ import annotations
-
 from raft_ref.config import Config
 from raft_ref.messages import ConflictHint
 from raft_ref.types import Index, Log

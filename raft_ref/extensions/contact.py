@@ -14,8 +14,6 @@ Both are safe whenever the timers fire: any message may be lost, and a leader ma
 time, as it does when it restarts.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from raft_ref.config import Config

@@ -16,8 +16,6 @@ for the reply to a new request. So the numbers of a server's requests rise, even
 see `Forwarding.last_request`.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from raft_ref.config import Config

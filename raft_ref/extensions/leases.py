@@ -14,8 +14,6 @@ minimum election timeout expires at any server that has received that round. The
 `spec.extensions.leases.clocks` states the assumption as a limit on runs.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from raft_ref.config import Config

@@ -24,8 +24,6 @@ servers that have not learnt of the commit may need its vote, which its longer l
 Both assume that a server which has lost its state never returns under its old name.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from raft_ref import commit

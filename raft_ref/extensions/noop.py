@@ -11,8 +11,6 @@ The entry is replicated, committed and applied like any other, and the state mac
 safe because a leader may append an entry of its term at any time.
 """
 
-from __future__ import annotations
-
 from raft_ref.types import NOOP, Entry, NodeState
 
 

@@ -19,8 +19,6 @@ flight then hint at an index that is no lower (see `conflict_hints`), so the lea
 stale.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from raft_ref.config import Config

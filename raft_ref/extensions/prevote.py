@@ -15,8 +15,6 @@ It is safe because it only delays elections, which may start at any time. A serv
 even if it sends none itself, so a cluster can turn pre-vote on one server at a time.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from raft_ref.config import Config

@@ -13,8 +13,6 @@ It is safe because a quorum was still in the leader's term after the read had be
 leader had committed anything by then. It assumes nothing about clocks; `leases` does.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from raft_ref.config import Config

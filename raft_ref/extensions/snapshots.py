@@ -15,8 +15,6 @@ chunks as it likes, and delivers the message when they are complete (Figure 13, 
 It is safe because a snapshot covers only committed entries, which every later leader has (§5.4).
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from raft_ref import commit

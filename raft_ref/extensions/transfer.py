@@ -14,8 +14,6 @@ things are new:
 It is safe because an election may start at any time.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from raft_ref.config import Config

@@ -7,8 +7,6 @@ client protocol, with any client library, and can read the server's files.
 `settings` loads and checks such a class, `values` converts what it returns, and `client` runs it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import NamedTuple
 

@@ -4,8 +4,6 @@ The messages on descriptor 3 are those of the Go package ``protocol``, in JSON. 
 copies this process for each life, at its first read of that descriptor.
 """
 
-from __future__ import annotations
-
 import gc
 import json
 import os

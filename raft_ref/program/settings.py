@@ -5,8 +5,6 @@ inject. `description` turns them into the JSON that the *world* expects: the Go 
 simulates the cluster. `client` calls these functions.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Mapping, Sequence

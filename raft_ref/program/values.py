@@ -5,8 +5,6 @@ Client libraries wrap numbers and texts in types of their own, and each Raft spe
 differently. `client` sends the plain forms on to the simulation.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from enum import Enum

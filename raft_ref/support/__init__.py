@@ -11,4 +11,5 @@ They are not part of the core. `model_check.inputs` reads logs.
 - `text`: makes text from these files safe to print. `github` writes annotations for a workflow.
 - `systems` and `installation`: what needs Linux or an extra, and how to say so.
 - `field_names`: the names by which kits and checks recognize the fields of a user's Raft.
+- `signatures`: the parameters of a user's function.
 """

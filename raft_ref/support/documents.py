@@ -4,8 +4,6 @@ All functions raise `InputError` if the file has another format or exceeds a lim
 it cannot be read.
 """
 
-from __future__ import annotations
-
 import io
 import re
 import sys

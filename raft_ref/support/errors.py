@@ -1,7 +1,5 @@
 """The error of a file that cannot be read."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from raft_ref.support.limits import MAX_NESTING, size

@@ -9,15 +9,13 @@ since a wrong guess could cause a false positive. The Python kit must tell the k
 from its fields, so `usual_role` accepts only names that are clear in any message.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from functools import lru_cache
 from itertools import product
-from typing import Literal, NamedTuple, TypeAlias
+from typing import Literal, NamedTuple
 
-MethodKind: TypeAlias = Literal["vote", "pre-vote", "append", "heartbeat", "snapshot", "other"]
+MethodKind = Literal["vote", "pre-vote", "append", "heartbeat", "snapshot", "other"]
 """The kind of a request. A `heartbeat` names no entry, and `other` has no bearing on safety."""
 
 

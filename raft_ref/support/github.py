@@ -1,7 +1,5 @@
 """Workflow commands, which GitHub Actions shows as annotations of a run."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Sequence
 from itertools import takewhile

@@ -1,7 +1,5 @@
 """Says how to install the optional packages that a command lacks."""
 
-from __future__ import annotations
-
 
 def how_to_add(extra: str) -> str:
     """The command that adds an extra. It does not name raft-ref, which on PyPI is not ours."""

@@ -8,8 +8,6 @@ As a script, ``landlock.py PATH... -- COMMAND...`` runs a command that can write
 So this file imports nothing but the standard library.
 """
 
-from __future__ import annotations
-
 import ctypes
 import errno
 import os

@@ -1,7 +1,5 @@
 """The limits on input, which ``docs/reference/input-files.md`` states."""
 
-from __future__ import annotations
-
 from itertools import accumulate
 
 MAX_LINE = 64 << 20

@@ -1,7 +1,5 @@
 """Tells the files of installed packages from those of the user's project."""
 
-from __future__ import annotations
-
 import csv
 import os
 from contextlib import suppress

@@ -3,8 +3,6 @@
 It is needed once no request is left that could fail.
 """
 
-from __future__ import annotations
-
 _MARK = "raft-ref has stopped "
 
 

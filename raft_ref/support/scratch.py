@@ -1,7 +1,5 @@
 """Makes a directory for the private files of simulated servers, in memory if the system can."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import tempfile

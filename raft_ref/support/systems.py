@@ -5,13 +5,11 @@ macOS has all parts, with three differences. A search's default memory limit ign
 entries.
 """
 
-from __future__ import annotations
-
 import os
 import sys
-from typing import Literal, TypeAlias
+from typing import Literal
 
-Part: TypeAlias = Literal[
+type Part = Literal[
     "adapters", "cluster", "checkpoints", "spill", "ray", "lab", "maelstrom", "record"
 ]
 

@@ -1,7 +1,5 @@
 """Escapes and shortens text from users' files, so that it is safe to print."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Collection

@@ -1,7 +1,5 @@
 """Refuses a file that is not text in UTF-8, and says how to convert it. No encoding is guessed."""
 
-from __future__ import annotations
-
 import codecs
 import re
 from collections.abc import Iterable, Iterator

@@ -1,8 +1,5 @@
 """Turns an adapter's class into a command, which imports the class anew in its own process."""
 
-from __future__ import annotations
-
-import inspect
 import json
 import os
 import re
@@ -17,6 +14,7 @@ from raft_ref.adapter import AdapterServer
 from raft_ref.entry import CLASS_ADAPTER, FIRST_ENVIRONMENT
 from raft_ref.entry.definitions import Definitions, definitions, is_library
 from raft_ref.support.refusals import refusal_in
+from raft_ref.support.signatures import signature_of
 
 __tracebackhide__ = True  # for pytest
 
@@ -68,7 +66,7 @@ def _is_asyncio(server: object) -> bool:
     if issubclass(server, kit):
         return True
     try:
-        inspect.signature(server).bind(1, [1], {})
+        signature_of(server).bind(1, [1], {})
     except TypeError as error:
         raise TypeError(
             f"{server.__name__}.__init__ must take (self, node, nodes, options): {error}"

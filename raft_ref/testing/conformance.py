@@ -1,7 +1,5 @@
 """`assert_conforms` and `assert_proved`: ``raft-ref conform`` and ``prove`` as calls in a test."""
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Mapping, Sequence

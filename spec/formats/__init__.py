@@ -1,8 +1,6 @@
 """The formats that others read and write, each as a page and a JSON schema: adapters, traces,
 wires, test vectors, client histories, schedules, and the reports of all commands."""
 
-from __future__ import annotations
-
 import json
 from importlib.resources import files
 from typing import Any

@@ -4,8 +4,6 @@ The rules forbid that, but some libraries do it safely. Their *profiles* allow i
 that name these facts; `quantities` registers them. In the docstrings, "it" is that server.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from spec.observation.extensions.elections import LOST_CANDIDACY

@@ -12,8 +12,6 @@ Three things stand between a rule and a real implementation:
 `RuleChecker.verdicts` takes all three into account.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field, replace
 from functools import lru_cache

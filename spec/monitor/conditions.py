@@ -22,8 +22,6 @@ that cannot tell these steps apart:
 Deviations from rules of liveness are not explored, so they may read everything.
 """
 
-from __future__ import annotations
-
 import operator
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass

@@ -7,8 +7,6 @@ are tolerated, and which further conditions, its *promises*, all steps must meet
 safe. ``spec/formats/deviations.md`` has the format.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field, replace
 

@@ -6,8 +6,6 @@ breaks a rule on logs, but is a correct reaction. `checker` asks here before it 
 properties of the cluster still check all of these steps.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from raft_ref.events import Apply, Output, ReadReady, Restore, Send

@@ -10,10 +10,8 @@ paper need not meet its side conditions, which the code calls *promises*. Deviat
 safety may be combined only if they were *explored* together: a search found no violation with them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from spec.monitor.deviations import Deviation
 from spec.monitor.profiles import DEFAULT_DEVIATIONS, DEVIATIONS, PROFILES, Profile, extended
@@ -21,8 +19,8 @@ from spec.rules import RULES_BY_ID
 from spec.rules.restart import restart_vote
 from spec.rules.vote import vote_once
 
-Fallbacks: TypeAlias = Sequence[Deviation]
-_Added: TypeAlias = frozenset[Deviation]
+type Fallbacks = Sequence[Deviation]
+type _Added = frozenset[Deviation]
 """Deviations and borrowed promises, to add to a profile."""
 
 FALLBACKS: Fallbacks = tuple(

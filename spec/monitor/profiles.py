@@ -15,8 +15,6 @@ A deviation *keeps* some conditions on the steps that it tolerates. It may also 
 side conditions that every step must meet for it to be safe.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import os

@@ -10,11 +10,9 @@ defines each quantity. The *evidence* is the monitor's record of the messages th
 server. A *claim* is a committed entry that a vote message names, as in some libraries.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import replace
-from typing import Literal, NamedTuple, TypeAlias
+from typing import Literal, NamedTuple
 
 from raft_ref import Receive, role_name
 from raft_ref.messages import (
@@ -247,7 +245,7 @@ def _targets_are_voters(step: ObservedStep) -> Iterator[bool]:
         yield is_current and step.after.members.is_voter(each.destination)
 
 
-_Vote: TypeAlias = RequestVote | RequestVoteReply | PreVote | PreVoteReply
+type _Vote = RequestVote | RequestVoteReply | PreVote | PreVoteReply
 
 
 def _received_votes(step: ObservedStep) -> Iterable[_Vote]:

@@ -5,8 +5,6 @@ A library's *profile* allows its safe deviations from the rules under conditions
 facts; `quantities` registers them. A *round* is a numbered heartbeat, whose answers confirm a read.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from raft_ref.messages import AppendEntries, AppendEntriesReply, ReadIndexReply

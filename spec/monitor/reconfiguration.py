@@ -11,8 +11,6 @@ election and steps down at once. After an error of its disk, a leader may step d
 message, so that only its log shows what it did as leader.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from raft_ref.disk import AsyncDisk

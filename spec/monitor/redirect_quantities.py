@@ -5,8 +5,6 @@ A library's *profile* allows its safe deviations from the rules under conditions
 facts; `quantities` registers them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from spec.observation.observed_step import ObservedStep

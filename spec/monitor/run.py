@@ -12,11 +12,9 @@ A rule may depend on earlier messages, such as the votes that a new leader has r
 ()
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from raft_ref.events import Output, Send
 from raft_ref.messages import AppendEntriesReply, RequestVoteReply
@@ -33,8 +31,8 @@ from spec.observation.observed_step import observe
 from spec.property_forms import Step
 from spec.rule_forms import Mismatch, NotDecidable, Rule
 
-MonitoredStep: TypeAlias = Step[NodeState, ObservedEvent, Output | Released]
-StepVerdicts: TypeAlias = tuple[MonitorState, list[tuple[Rule, Mismatch | NotDecidable]]]
+type MonitoredStep = Step[NodeState, ObservedEvent, Output | Released]
+type StepVerdicts = tuple[MonitorState, list[tuple[Rule, Mismatch | NotDecidable]]]
 """A server after a step, and the verdicts on that step."""
 
 _REPORTABLE = frozenset({RequestVoteReply.__name__, AppendEntriesReply.__name__})

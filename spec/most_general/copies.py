@@ -4,8 +4,6 @@ A search tries millions. Each function returns its argument if nothing changes, 
 can reuse what it has computed for that object.
 """
 
-from __future__ import annotations
-
 from raft_ref.types import Index, NodeState, PersistentState, Role
 from spec.observation.evidence import Evidence
 from spec.observation.monitor_state import MonitorState

@@ -6,10 +6,8 @@ would have far too many states. A message is dead only because of certain rules,
 dropped on their account if one of them is left out.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
-from typing import TypeAlias, assert_never
+from typing import assert_never
 
 from raft_ref.events import Output, Receive
 from raft_ref.messages import (
@@ -30,7 +28,7 @@ from spec.most_general.scope import Scope
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import ObservedStep
 
-Observer: TypeAlias = Callable[[MonitorState, Receive, NodeState, tuple[Output, ...]], ObservedStep]
+type Observer = Callable[[MonitorState, Receive, NodeState, tuple[Output, ...]], ObservedStep]
 """Makes a step, with only the evidence that the rules need."""
 
 _RULES_ON_DEAD_MESSAGES = frozenset(

@@ -4,8 +4,6 @@ That server may do anything that Raft's rules allow, and much of it on any event
 then find each such step once for each event. So `is_enabled_by` assigns it to one.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from raft_ref.disk import ServerEvent, WriteCompleted

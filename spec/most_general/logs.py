@@ -5,8 +5,6 @@ rule forbids. With all rules on logs in force, only few can pass, so only those 
 one of these rules is left out, to test whether it is needed, all logs within the bounds are tried.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from itertools import product

@@ -9,8 +9,6 @@ Where a rule determines a field of a message, only the values that it allows are
 rule, all values. The rules are checked all the same.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from functools import cache

@@ -20,8 +20,6 @@ Four simplifications lose nothing:
   term without them. (With `Scope.read_commits`, replies are of any term.)
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import product
 

@@ -7,8 +7,6 @@ keeps what the rules allow. A `Scope` lists those values.
 everything, but a quorum that misses another quorum needs only few servers in each term.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from itertools import chain, permutations, product
 

@@ -38,8 +38,6 @@ With leases, a timeout is not free: the clock assumption delays it. There, a ser
 later term at any step, as a rejection would allow it. See also `spec.most_general.reads`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 from functools import cache, partial

@@ -5,11 +5,9 @@ outputs such as `Appended`, and other Rafts through their adapters. `answers_in`
 `ClientAnswer` values, which `spec.properties.answers` compares with what is later committed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from raft_ref.events import (
     Appended,
@@ -25,8 +23,8 @@ from raft_ref.types import Command, Index, Members, NodeState, Term
 from spec.describe import members_text
 from spec.observation.extensions.disk import ReportedState, disk_of
 
-ClientWrite: TypeAlias = Command | Members
-WriteOutcome: TypeAlias = Literal["accepted", "committed", "refused", "unknown"]
+type ClientWrite = Command | Members
+type WriteOutcome = Literal["accepted", "committed", "refused", "unknown"]
 """`accepted`: the write is appended at an index, and may be lost with its term. `committed`: it is
 at an index for good. `refused`: it is never applied. `unknown` promises nothing."""
 

@@ -15,8 +15,6 @@ aspect is one of these words:
   it does not lead, and reports its election timer.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import get_args
 

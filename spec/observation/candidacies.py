@@ -6,8 +6,6 @@ of the rules needs the last entry with which the server has *stood*, that is, as
 functions keep that in the *evidence*, the monitor's own record of a server's past.
 """
 
-from __future__ import annotations
-
 from raft_ref.messages import RequestVote, RequestVoteReply
 from raft_ref.types import Leader, NodeState, Term
 from spec.observation.changed import changed

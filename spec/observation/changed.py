@@ -4,27 +4,21 @@ step.
 Most steps leave most of the rule monitor's records as they are, and then no copy is made.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import fields
 from functools import cache
 from operator import attrgetter
-from typing import Any, TypeVar
-
-_R = TypeVar("_R")
-"""An instance of a dataclass with several fields, all of them positional."""
-_T = TypeVar("_T")
+from typing import Any
 
 
-def changed(record: _R, /, **values: object) -> _R:
+def changed[R](record: R, /, **values: object) -> R:
     """As `dataclasses.replace`, but ``record`` itself if it already has these values."""
     for name, value in values.items():
         if getattr(record, name) != value:
             break
     else:
         return record
-    kind: Callable[..., _R] = type(record)
+    kind: Callable[..., R] = type(record)
     places, values_of = _layout(kind)
     arguments = [*values_of(record)]
     for name, value in values.items():
@@ -32,7 +26,7 @@ def changed(record: _R, /, **values: object) -> _R:
     return kind(*arguments)
 
 
-def shallow_copy(original: _T) -> _T:
+def shallow_copy[T](original: T) -> T:
     """As `copy.copy` for an object without slots, but several times as fast."""
     other = object.__new__(type(original))
     other.__dict__ = original.__dict__.copy()

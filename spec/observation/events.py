@@ -6,10 +6,8 @@ vote or an acknowledgement, and so justify a step that looks wrong. A rule is th
 instead of broken, unless the implementation has declared that kind of message harmless.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
-from typing import TypeAlias, TypeGuard
+from typing import TypeGuard
 
 from raft_ref.disk import ServerEvent
 from raft_ref.events import Receive
@@ -49,7 +47,7 @@ def may_bring_evidence(event: object) -> TypeGuard[UnknownMessage]:
     return isinstance(event, UnknownMessage) and not isinstance(event, HarmlessMessage)
 
 
-ObservedEvent: TypeAlias = ServerEvent | UnknownMessage
+ObservedEvent = ServerEvent | UnknownMessage
 """An event at a server, as a monitor sees it."""
 
 

@@ -16,8 +16,6 @@ A field that may be None is mostly recorded only on demand (`Evidence.recording`
 means "not recorded". A *deviation* is a library's known safe departure from a rule.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import field, fields, replace
 from functools import cache
@@ -39,7 +37,6 @@ from spec.observation.variables import (
     HighestConfirmed,
     MessageVariable,
     Senders,
-    V,
     Variable,
     next_applied_unseen,
     next_highest_applied,
@@ -48,7 +45,7 @@ from spec.observation.variables import (
 )
 
 
-def _variable(variable: Variable[V]) -> V:
+def _variable[V](variable: Variable[V]) -> V:
     """A field of `Evidence` that behaves as ``variable`` says."""
     declared: V = field(default=variable.initial, metadata={"variable": variable})
     return declared

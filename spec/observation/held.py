@@ -8,10 +8,9 @@ step as the arrival of one merged request, which the leader could have sent: its
 during its term, and so does its commit index.
 """
 
-from __future__ import annotations
-
+from collections.abc import Hashable
 from dataclasses import replace
-from typing import TypeAlias, cast
+from typing import cast
 
 from raft_ref.events import Receive, Restart, Send
 from raft_ref.messages import AppendEntries, AppendEntriesReply
@@ -21,14 +20,14 @@ from spec.observation.extensions.compaction import before_compaction
 from spec.observation.extensions.disk import last_common_index
 from spec.observation.monitor_state import taken_part
 from spec.observation.variables import log_contains
-from spec.property_forms import O, Step
+from spec.property_forms import Step
 
-Held: TypeAlias = frozenset[AppendEntries]
+type Held = frozenset[AppendEntries]
 """The requests of the current term that have arrived since the last start, and that the log did not
 contain after their step. The evidence covers all other requests."""
 
 
-def held_after(held: Held, step: Step[NodeState, ObservedEvent, O]) -> Held:
+def held_after[O: Hashable](held: Held, step: Step[NodeState, ObservedEvent, O]) -> Held:
     """Return the requests that a server may hold after ``step``, if it may hold these before."""
     if held and (
         step.before.current_term != step.after.current_term or isinstance(step.event, Restart)
@@ -40,7 +39,9 @@ def held_after(held: Held, step: Step[NodeState, ObservedEvent, O]) -> Held:
     return held if step.after.log.term_at(_end(request)) == last_term else held | {request}
 
 
-def merged_arrival(held: Held, step: Step[NodeState, ObservedEvent, O]) -> Receive | None:
+def merged_arrival[O: Hashable](
+    held: Held, step: Step[NodeState, ObservedEvent, O]
+) -> Receive | None:
     """Return the arrival of the request of ``step``, merged with the ``held`` requests that pass
     the consistency check in turn and that the log now contains. Return None if there are none, or
     if the step does no more than its own request allows."""
@@ -81,7 +82,9 @@ def merged_arrival(held: Held, step: Step[NodeState, ObservedEvent, O]) -> Recei
     return Receive(replace(merged, entries=tuple(entries), leader_commit=commit))
 
 
-def _confirms_more(step: Step[NodeState, ObservedEvent, O], request: AppendEntries) -> bool:
+def _confirms_more[O: Hashable](
+    step: Step[NodeState, ObservedEvent, O], request: AppendEntries
+) -> bool:
     """Return whether ``step`` commits or acknowledges more than ``request`` alone allows."""
     end = _end(request)
     committed = step.before.commit_index
@@ -92,7 +95,7 @@ def _confirms_more(step: Step[NodeState, ObservedEvent, O], request: AppendEntri
     return any(isinstance(it, AppendEntriesReply) and it.match_index > most for it in sent)
 
 
-def _current_request(step: Step[NodeState, ObservedEvent, O]) -> AppendEntries | None:
+def _current_request[O: Hashable](step: Step[NodeState, ObservedEvent, O]) -> AppendEntries | None:
     """Return the request of the current term that arrives. A reply to a fetch is no request."""
     message = step.event.message if isinstance(step.event, Receive) else None
     if type(message) is AppendEntries and message.term == step.after.current_term:

@@ -5,10 +5,7 @@ that hides how it serves reads. `spec.properties.key_value` checks them against 
 commands.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
-from typing import TypeAlias
 
 from raft_ref.events import ReadLost
 from raft_ref.types import Command, NodeState, Term
@@ -92,7 +89,7 @@ class Contents:
         return f"has the state {self.text}"
 
 
-StoreOutput: TypeAlias = KeyWrite | FailedComparison | ReadValue | AppliedCommands | Contents
+StoreOutput = KeyWrite | FailedComparison | ReadValue | AppliedCommands | Contents
 
 
 def may_hide_applied(state: NodeState) -> bool:

@@ -5,8 +5,6 @@ every step. A `LongLog` remembers where those entries are. `indexed` chooses bet
 classes.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Callable, Iterable
 from functools import cached_property, lru_cache

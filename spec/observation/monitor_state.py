@@ -10,9 +10,8 @@ only by *deviations*, a library's known safe departures from the rules. ``effect
 unless configurations take effect when they are applied.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
+from functools import cached_property
 from typing import get_args
 
 from raft_ref.disk import AsyncDisk
@@ -44,7 +43,7 @@ from spec.observation.extensions.disk import (
 from spec.observation.extensions.pulling import PullResponse
 from spec.observation.extensions.reads import ReadStep
 from spec.observation.extensions.timers import TimerStep, reporting_timer
-from spec.observation.records import derived, monitor_record
+from spec.observation.records import monitor_record
 from spec.observation.updates import with_applied, with_event, with_expiring, with_reads
 from spec.observation.variables import ApplyStep
 from spec.observation.writes import stages
@@ -67,7 +66,7 @@ class MonitorState:
     disk: AsyncDisk | None = None
     """Its disk; None if that is synchronous, so that the observed state is durable."""
 
-    @derived
+    @cached_property
     def members(self) -> Members:
         """The members in force, read from the log (§6). Evidence from other servers is recorded,
         and does not count."""
@@ -117,7 +116,7 @@ class MonitorState:
         """The durable state, and those of the outstanding writes."""
         return (self.state.persistent,) if self.disk is None else stages(self.disk)
 
-    @derived
+    @cached_property
     def last_written(self) -> Index:
         """The last index up to which the log is durable."""
         log = self.state.log

@@ -9,11 +9,10 @@ The *base* of a log is the last entry that a snapshot has replaced. "On apply" m
 a configuration takes effect when it is applied, and not when it is appended.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
-from typing import Any, TypeVar
+from functools import cached_property
+from typing import Any
 
 from raft_ref.disk import AsyncDisk
 from raft_ref.events import Apply, NotLeader, Output, ReadReady, Receive, Restart, Send
@@ -40,13 +39,10 @@ from spec.observation.extensions.disk import Released, acknowledged_disk, holds_
 from spec.observation.extensions.pulling import FetchDiverged
 from spec.observation.extensions.reads import PendingRead
 from spec.observation.monitor_state import MonitorState, updated_evidence
-from spec.observation.records import derived, monitor_record
+from spec.observation.records import monitor_record
 from spec.observation.sequences import id_of, places_of
 from spec.observation.shared_log import differences, unshared_entries
 from spec.observation.writes import is_waiting, new_stages, no_longer_waiting, released_from
-
-M = TypeVar("M", bound=Message)
-
 
 BARE_ROLES: Mapping[RoleName, Role] = {
     role_name(role): role
@@ -80,7 +76,7 @@ class ObservedStep:
     released: Released | None = None
     """The messages that were seen to leave the server. If None, that is inferred from its disk."""
 
-    def received(self, kind: type[M]) -> M | None:
+    def received[M: Message](self, kind: type[M]) -> M | None:
         """The message whose arrival is the event, if it is of this kind."""
         event = self.event
         return (
@@ -89,18 +85,18 @@ class ObservedStep:
             else None
         )
 
-    def sent(self, kind: type[M]) -> Iterator[M]:
+    def sent[M: Message](self, kind: type[M]) -> Iterator[M]:
         """The messages of this kind that the step sends."""
         for output in self.outputs:
             if isinstance(output, Send) and isinstance(output.message, kind):
                 yield output.message
 
-    def leaving(self, kind: type[M]) -> Iterator[tuple[M, PersistentState]]:
+    def leaving[M: Message](self, kind: type[M]) -> Iterator[tuple[M, PersistentState]]:
         """The messages of this kind that leave a server with an asynchronous disk in this step,
         each with the persistent state in which it was made."""
         return (each for each in self.maybe_leaving(kind) if self.has_left(each[0]))
 
-    def maybe_leaving(self, kind: type[M]) -> list[tuple[M, PersistentState]]:
+    def maybe_leaving[M: Message](self, kind: type[M]) -> list[tuple[M, PersistentState]]:
         """Those of `leaving`, and perhaps others. This is much cheaper than `has_left`."""
         if not (every := self._maybe_leaving):
             return []
@@ -110,7 +106,7 @@ class ObservedStep:
         """Whether a message of `maybe_leaving` is one of `leaving`."""
         return bool(self.released) or not (self.after.disk and is_waiting(message, self.after.disk))
 
-    @derived
+    @cached_property
     def _maybe_leaving(self) -> list[tuple[Message, PersistentState]]:
         released = self.released
         state = self.after.state.persistent
@@ -152,7 +148,7 @@ class ObservedStep:
         """The highest index that the server may have known to be committed before the step."""
         return max(self.before.state.commit_index, self.applied_before)
 
-    @derived
+    @cached_property
     def answered_reads(self) -> list[tuple[ReadReady, PendingRead]]:
         """The answers to reads that were seen to begin, each with what has happened since."""
         answers = [each for each in self.outputs if isinstance(each, ReadReady)]
@@ -186,12 +182,12 @@ class ObservedStep:
         is_new = not self.keeps_term or self.before.state.voted_for != self.after.state.voted_for
         return is_new and self.after.state.voted_for not in (None, self.after.id)
 
-    @derived
+    @cached_property
     def leads(self) -> bool:
         """Whether the server leads the same term before and after the step."""
         return stays_leader(self.before.state, self.after.state)
 
-    @derived
+    @cached_property
     def becomes_leader(self) -> bool:
         """Whether the server becomes leader; see `becomes_leader`."""
         return becomes_leader(self.before.state, self.after.state)
@@ -222,23 +218,23 @@ class ObservedStep:
         have stepped down in between; TERM-STEP-DOWN alone checks that."""
         return self.becomes_leader and not isinstance(self.before.state.role, Leader)
 
-    @derived
+    @cached_property
     def changes_log(self) -> bool:
         """Whether the log of a non-leader changes, other than by a restart or a snapshot."""
         is_same = self.before.state.log == self.after.state.log
         return not (is_same or self.leads or self.is_restart or self.moves_base)
 
-    @derived
+    @cached_property
     def appended_by(self) -> AppendEntries | None:
         """The request that has changed the log of a non-leader, if there is one."""
         return self.received(AppendEntries) if self.changes_log else None
 
-    @derived
+    @cached_property
     def moves_base(self) -> bool:
         """Whether the base of the log changes, other than by a restart."""
         return self.before.state.log.base != self.after.state.log.base and not self.is_restart
 
-    @derived
+    @cached_property
     def advances_base(self) -> bool:
         """Whether the base moves to a later index."""
         before, after = self.before.state.log, self.after.state.log
@@ -267,7 +263,7 @@ class ObservedStep:
         """Whether the server replaces entries of its log by a snapshot of its own."""
         return self.advances_base and not self.replaces_log and not self.installs
 
-    @derived
+    @cached_property
     def commits(self) -> bool:
         """Whether the commit index rises, beyond the snapshot; it may also rise in a restart."""
         after = self.after.state
@@ -283,7 +279,7 @@ class ObservedStep:
         """Whether the commit index of a non-leader rises."""
         return self.commits and not isinstance(self.after.state.role, Leader)
 
-    @derived
+    @cached_property
     def new_configurations(self) -> list[Index]:
         """The indexes of the configuration entries that a leader appends, in ascending order."""
         log = self.after.state.log
@@ -307,7 +303,7 @@ class ObservedStep:
         holders = frozenset(server for server, match in match_index.pairs if match >= index)
         return holders | {self.after.id} if index <= self.after.last_written else holders
 
-    @derived
+    @cached_property
     def counted(self) -> range:
         """The indexes, from the commit index to the end of the log, that a quorum is known to
         hold."""

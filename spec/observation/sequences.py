@@ -3,21 +3,16 @@
 The rule monitor needs them in every step. They avoid a loop in Python over the items.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Callable, Set
 from itertools import compress, count, islice
 from operator import attrgetter
-from typing import TypeVar
-
-_T = TypeVar("_T")
 
 id_of: Callable[[object], int] = attrgetter("id")
 term_of: Callable[[object], int] = attrgetter("term")
 
 
-def common_length(one: tuple[_T, ...], other: tuple[_T, ...]) -> int:
+def common_length[T](one: tuple[T, ...], other: tuple[T, ...]) -> int:
     """The length of the common prefix. Shared items are compared by their addresses alone."""
     low, high = 0, min(len(one), len(other))
     if one is other or one[:high] == other[:high]:
@@ -31,14 +26,14 @@ def common_length(one: tuple[_T, ...], other: tuple[_T, ...]) -> int:
     return low
 
 
-def first_where(items: tuple[_T, ...], holds: Callable[[_T], bool], start: int = 0) -> int:
+def first_where[T](items: tuple[T, ...], holds: Callable[[T], bool], start: int = 0) -> int:
     """The first place from ``start`` on at which ``holds`` is true, as it must be from there on."""
     return bisect_left(items, True, lo=start, key=holds)
 
 
-def mapped_between(
-    items: tuple[_T, ...], start: int, end: int, change: Callable[[_T], _T]
-) -> tuple[_T, ...]:
+def mapped_between[T](
+    items: tuple[T, ...], start: int, end: int, change: Callable[[T], T]
+) -> tuple[T, ...]:
     """``items`` with those of a slice changed."""
     if start >= end:
         return items
@@ -50,7 +45,7 @@ def places_of(items: tuple[object, ...], ids: Set[int]) -> list[int]:
     return [*islice(compress(count(), map(ids.__contains__, map(id_of, items))), len(ids))]
 
 
-def without_ids(items: tuple[_T, ...], ids: Set[int]) -> tuple[_T, ...]:
+def without_ids[T](items: tuple[T, ...], ids: Set[int]) -> tuple[T, ...]:
     """``items`` without those of `places_of`."""
     if not ids:
         return items

@@ -8,15 +8,13 @@ Only the chains that were used last stay in memory. The others are records in a 
 may be a file, and are loaded when a longer chain refers to them.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections import deque
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from functools import cached_property
 from itertools import count
-from typing import NamedTuple, Protocol, TypeAlias, TypeVar
+from typing import NamedTuple, Protocol
 from weakref import WeakValueDictionary
 
 from raft_ref.messages import AppendEntries
@@ -26,19 +24,16 @@ from spec.observation.sequences import common_length
 LINKS_IN_MEMORY = 8192
 """How many references from a chain to one of its prefixes are kept."""
 
-ChainKey: TypeAlias = tuple[int, Entry] | tuple[Index, Term, Members | None]
-
-_K_contra = TypeVar("_K_contra", contravariant=True)
-_V = TypeVar("_V")
+type ChainKey = tuple[int, Entry] | tuple[Index, Term, Members | None]
 
 
-class RecordStore(Protocol[_K_contra, _V]):
+class RecordStore[K, V](Protocol):
     """The part of a dictionary that `Chains` needs."""
 
-    def get(self, key: _K_contra, /) -> _V | None:
+    def get(self, key: K, /) -> V | None:
         """The value of ``key``; None if it has none."""
 
-    def __setitem__(self, key: _K_contra, value: _V, /) -> None: ...
+    def __setitem__(self, key: K, value: V, /) -> None: ...
 
 
 class ChainRecord(NamedTuple):

@@ -4,8 +4,6 @@ The evidence has variables such as the votes received or the last entry applied 
 function here updates one group of them. `monitor_state.updated_evidence` calls them in turn.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, get_args
 

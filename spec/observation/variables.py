@@ -11,11 +11,8 @@ kinds:
   features read it, so it is None unless a monitor asks for it (`Evidence.recording`).
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Callable
-from typing import Generic, TypeVar
 
 from raft_ref.messages import AppendEntries, AppendEntriesReply, Message
 from raft_ref.types import Index, IndexMap, Log, NodeId
@@ -24,14 +21,11 @@ from spec.observation.extensions.pulling import FetchDiverged, LastEntryReply
 from spec.observation.records import monitor_record
 from spec.observation.shared_log import differences, unshared_entries
 
-V = TypeVar("V")
-M = TypeVar("M", bound=Message)
-
 _HIGHEST: Index = 2**53 - 1
 """The highest index that a message can name."""
 
 
-class Variable(ABC, Generic[V]):
+class Variable[V](ABC):
     """How one field of the evidence behaves."""
 
     def __init__(self, initial: V) -> None:
@@ -42,7 +36,7 @@ class Variable(ABC, Generic[V]):
         """Whether ``value`` allows a server at least what ``other`` allows."""
 
 
-class MessageVariable(Variable[V], Generic[V, M]):
+class MessageVariable[V, M: Message](Variable[V]):
     """A variable that messages of one kind change."""
 
     def __init__(self, initial: V, kind: type[M]) -> None:
@@ -58,7 +52,7 @@ class MessageVariable(Variable[V], Generic[V, M]):
         """The value if ``senders`` have sent the most that such a message can say."""
 
 
-class Senders(MessageVariable[frozenset[NodeId], M]):
+class Senders[M: Message](MessageVariable[frozenset[NodeId], M]):
     """The servers that have sent a message such as this."""
 
     def __init__(self, kind: type[M], is_one: Callable[[M], bool] = lambda _: True) -> None:
@@ -131,7 +125,7 @@ class HighestConfirmed(MessageVariable[Index, AppendEntries]):
         return value >= other
 
 
-class ExpiringVariable(Variable[V | None]):
+class ExpiringVariable[V](Variable[V | None]):
     """A variable that timers change, and that is recorded only on demand."""
 
     def __init__(self, start: V, updated: Callable[[V, elections.ElectionStep], V]) -> None:

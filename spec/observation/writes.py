@@ -5,8 +5,6 @@ for it (`raft_ref.disk`). The rules need to know which messages a step has relea
 states it asks to store. Hundreds of writes may be outstanding, so only the difference is looked at.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from itertools import chain, compress
 from operator import attrgetter, not_

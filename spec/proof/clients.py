@@ -17,8 +17,6 @@ no other entry is. A request that is refused has no entry in any log.
 Like those of `spec.proof.received`, the obligations follow from the invariants.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 
 from spec.proof.actions.action import SERVER

@@ -16,8 +16,6 @@ Actions that change only evidence have no substep, since no rule constrains them
 ``forget``, and those that begin, check and drop a read.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 from spec.proof import discarded

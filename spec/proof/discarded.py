@@ -9,8 +9,6 @@ snapshot replaces the log: then the entries that were not known to be committed 
 leader that sent it.
 """
 
-from __future__ import annotations
-
 from spec.proof.logic.formulas import And, Equal, Expr, ForAll, Implies, Not, Or
 from spec.proof.step import SymbolicStep
 from spec.proof.vocabulary import SymbolicLog

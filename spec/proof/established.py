@@ -4,8 +4,6 @@
 needs. They reuse the invariants and the actions of the proofs returned here.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from spec.proof.extended.actions import EXTENDED_ACTIONS

@@ -7,8 +7,6 @@ With unbounded domains, a solver that finds no proof gives no reason. Over finit
 a model, in which one can see why.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 

@@ -15,13 +15,11 @@ Invariants are grouped in *layers*, from "election" to "read". A proof may assum
 that are listed for its own, and a single property needs only some layers to be proved.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
 from itertools import zip_longest
-from typing import Any, Literal, NamedTuple, TypeAlias
+from typing import Any, Literal, NamedTuple
 
 from spec.proof.decomposition import Substep
 from spec.proof.guards import READ_GUARDS
@@ -33,9 +31,7 @@ from spec.proof.properties import STATE_PROPERTIES, ActionProperty
 from spec.proof.state import ClusterState
 from spec.proof.step import SymbolicStep
 
-ObligationKind: TypeAlias = Literal[
-    "decomposition", "initiation", "lemma", "consecution", "property"
-]
+ObligationKind = Literal["decomposition", "initiation", "lemma", "consecution", "property"]
 
 PROPERTY_LAYERS: dict[str, Layer] = {
     "ElectionSafety": "election",

@@ -16,8 +16,6 @@ received message even if none was received. A solver may choose any value for th
 not depend on them. So tests evaluate guards with several choices of such values (`Undefined`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from itertools import combinations

@@ -18,8 +18,6 @@ then follows as it does there. The core is proved to obey the guards. They allow
 on leases do.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
 from typing import Annotated, get_type_hints

@@ -8,8 +8,6 @@ induction. So a lemma names the steps of its proof. Each step is an obligation, 
 hypothesis of the later ones.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
 from functools import cached_property

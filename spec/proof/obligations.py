@@ -6,8 +6,6 @@ solvers: each invariant holds initially, each action preserves it, and together 
 properties. A theory can leave out a rule or an invariant, to show that the proof then fails.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 

@@ -10,8 +10,6 @@ a request that brings a configuration also commits the configurations before it.
 lower ``leaderCommit``, so this is an induction on top of the extended proof, with one more guard.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 
 from spec.proof.actions.action import DELIVERY, EVENT, SERVER

@@ -5,8 +5,6 @@ example, that no other server leads its term. So it assumes these facts. They ar
 the invariants of the cluster, as *obligations* for a solver.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from spec.proof.actions.action import DELIVERY, MESSAGE, RECEIVED, SERVER

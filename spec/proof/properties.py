@@ -9,18 +9,15 @@ in term T. Except in the properties of snapshots, a log is a whole one, with its
 That says more than `spec.properties` can observe.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
-from typing import TypeAlias
 
 from spec.proof.actions.action import RESTARTED
 from spec.proof.logic.formulas import And, Equal, Expr, ForAll, Implies, Not, Or, expr_of
 from spec.proof.state import PRE, ClusterState
 from spec.proof.vocabulary import entry_term
 
-StateProperty: TypeAlias = Callable[[ClusterState], Expr]
-ActionProperty: TypeAlias = Callable[[ClusterState], Expr]
+type StateProperty = Callable[[ClusterState], Expr]
+type ActionProperty = Callable[[ClusterState], Expr]
 """A relation between `PRE` and the post-state that is given."""
 
 

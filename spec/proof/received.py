@@ -11,8 +11,6 @@ invariants give these facts, with them the core's step obeys every rule, and suc
 the invariants.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from spec.proof.actions.action import DELIVERY, EVENT, SERVER

@@ -10,17 +10,15 @@ Each part of a state is a function that yields expressions. An action's post-sta
 with some of these functions replaced, so no frame conditions are needed for the others.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, fields, replace
-from typing import Annotated, Any, TypeAlias, TypeVar, get_type_hints
+from typing import Annotated, Any, get_type_hints
 
 from spec.proof.logic.formulas import FALSE, Expr, FunctionSymbol, Sort, expr_of
 from spec.proof.step import SymbolicEvidence, SymbolicRead, SymbolicServer
 from spec.proof.vocabulary import SymbolicLog
 
-StateSymbol: TypeAlias = Callable[..., Expr]
+type StateSymbol = Callable[..., Expr]
 
 
 @dataclass(frozen=True, slots=True)
@@ -185,16 +183,13 @@ class ClusterState:
         return SymbolicLog(self.start_length(node, term), lambda i: self.start_entry(node, term, i))
 
 
-State = TypeVar("State", bound=ClusterState)
-
-
-def uninterpreted(kind: type[State]) -> State:
+def uninterpreted[State: ClusterState](kind: type[State]) -> State:
     """The state of which all parts are uninterpreted functions."""
     parts = get_type_hints(kind, include_extras=True).items()
     return kind(**{name: FunctionSymbol(name, *part.__metadata__) for name, part in parts})
 
 
-def initial(pre: State, values: Mapping[Sort, Expr]) -> State:
+def initial[State: ClusterState](pre: State, values: Mapping[Sort, Expr]) -> State:
     """An `uninterpreted` state in which each part has the value of its sort, if there is one."""
 
     def initially(symbol: FunctionSymbol) -> StateSymbol:

@@ -8,8 +8,6 @@ The *evidence* is a record of the messages that have reached the server, such as
 *base* of a log is the last entry that a snapshot has replaced.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 

@@ -8,8 +8,6 @@ servers. The helpers here return formulas (`Expr`), not booleans.
 No symbol changes with time: a message has its fields whether or not it was ever sent.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 

@@ -21,8 +21,6 @@ To add a property:
 3. If traces can show it, add it to ``model_check/trace/cluster_properties.py``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container
 
 from spec.properties.answers.client_answers import ClientAnswers

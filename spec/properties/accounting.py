@@ -5,16 +5,13 @@ log or a set of all values hides none. Raft alone gives "at least once", since a
 "exactly once" needs sessions (§8 of the paper).
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Hashable, Iterable
-from typing import TypeVar
-
-_ValueT = TypeVar("_ValueT", bound=Hashable)
 
 
-def lost_values(effects: Iterable[_ValueT], acknowledged: Iterable[_ValueT]) -> list[_ValueT]:
+def lost_values[ValueT: Hashable](
+    effects: Iterable[ValueT], acknowledged: Iterable[ValueT]
+) -> list[ValueT]:
     """Return the acknowledged values that are not among the values which have taken effect.
 
     >>> lost_values(["v1", "v3"], acknowledged=["v1", "v2"])
@@ -24,7 +21,9 @@ def lost_values(effects: Iterable[_ValueT], acknowledged: Iterable[_ValueT]) -> 
     return [value for value in acknowledged if value not in present]
 
 
-def repeated_values(effects: Iterable[_ValueT]) -> list[_ValueT]:
+def repeated_values[ValueT: Hashable](
+    effects: Iterable[ValueT],
+) -> list[ValueT]:
     """Return the values that have taken effect more than once, in the order of their first effects.
 
     >>> repeated_values(["v1", "v2", "v1"])

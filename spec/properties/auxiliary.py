@@ -8,8 +8,6 @@ sentence that it returns for a violation. One that depends on the past takes a *
 step, and adds it to its *memory*; see `spec.property_forms`.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from raft_ref.events import Apply, Event, NotLeader, Output, Restart, Restore

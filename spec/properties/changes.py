@@ -5,10 +5,7 @@ parts that a step has changed. If the two share none, the step can neither viola
 add anything to the history that it keeps.
 """
 
-from __future__ import annotations
-
 from functools import cache
-from typing import TypeAlias
 
 from raft_ref.events import (
     Appended,
@@ -30,7 +27,7 @@ from spec.observation.key_value import KEY_VALUE, AppliedCommands, Contents
 from spec.properties.figure_3 import RaftStep
 from spec.property_forms import Property
 
-Changes: TypeAlias = tuple[str, ...]
+type Changes = tuple[str, ...]
 """Words of `Property.observes`."""
 
 _ALL: Changes = ("all",)

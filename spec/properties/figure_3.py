@@ -8,11 +8,8 @@ violation. A property about the past takes a *fact* from each step, such as "S1 
 adds it to its *memory*. `spec.property_forms` defines these interfaces.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Set
 from dataclasses import dataclass, field
-from typing import TypeAlias
 
 from raft_ref.events import Apply, Event, Output
 from raft_ref.types import Entry, Index, Leader, Log, NodeId, NodeState, Term
@@ -23,10 +20,10 @@ from spec.observation.shared_log import differences
 from spec.property_forms import HistoryProperty, PairProperty, Renaming, Step, StepProperty
 from spec.renaming import rename
 
-RaftStep: TypeAlias = Step[NodeState, Event, Output]
+type RaftStep = Step[NodeState, Event, Output]
 """A step of a Raft server, as a property sees it."""
 
-Leadership: TypeAlias = tuple[Term, NodeId]
+type Leadership = tuple[Term, NodeId]
 """A term, and a server that has led it."""
 
 
@@ -180,7 +177,7 @@ class LeaderCompleteness(HistoryProperty[NodeState, Event, Output, CommitHistory
         return CommitHistory(committed, frozenset(rename(it, renaming) for it in memory.elected))
 
 
-Applied: TypeAlias = Set[tuple[Index, Entry]]
+type Applied = Set[tuple[Index, Entry]]
 """The entries that any server has applied, with their indexes."""
 
 

@@ -4,8 +4,6 @@ Each class has the name and the statement of its definition, and leaves it to th
 report a violation. ``tests/spec/test_fast_paths.py`` compares the two.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections.abc import Sequence, Set
 from itertools import compress
@@ -37,7 +35,7 @@ class LogMatching(figure_3.LogMatching):  # noqa: D101
             return None
         tails = (each.between(max(earlier - 1, base), last) for each in (log, other_log))
         own, others = (map(term_of, each) for each in tails)
-        if not any(map(eq, own, others)):
+        if not any(map(eq, own, others, strict=False)):
             return None
         return super().violation(node, log, other, other_log)
 

@@ -9,8 +9,6 @@ They read timers and ``nextIndex``, which only raft-ref's own Raft and changed c
 they are not among `PROPERTIES`, and no other implementation is checked against them.
 """
 
-from __future__ import annotations
-
 from raft_ref.events import Event, Output, Receive, ResetElectionTimer, Send
 from raft_ref.messages import AppendEntries, AppendEntriesReply, RequestVote, RequestVoteReply
 from raft_ref.types import Follower, Leader, NodeState

@@ -9,8 +9,6 @@ the highest committed one at some moment between its request and its answer. So 
 clients is needed: one number for each pending read is enough.
 """
 
-from __future__ import annotations
-
 from collections.abc import Set
 from dataclasses import dataclass, replace
 from operator import itemgetter

@@ -9,10 +9,7 @@ property and `spec.properties.term_order` justify that: the entry is committed, 
 it stands for the committed log up to it.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
-from typing import TypeAlias
 
 from raft_ref.events import Event, Output
 from raft_ref.types import Index, NodeState, Term
@@ -21,7 +18,7 @@ from spec.observation.sequences import term_of
 from spec.properties.figure_3 import RaftStep, newly_committed
 from spec.property_forms import HistoryProperty
 
-_Positions: TypeAlias = frozenset[tuple[Index, Term]]
+type _Positions = frozenset[tuple[Index, Term]]
 
 
 @dataclass(frozen=True, slots=True)

@@ -5,36 +5,31 @@ long run, these grow to thousands, so the set is kept sorted. An exhaustive sear
 sets, but hashes them all the time, so a small set stays a ``frozenset``.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right, insort
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence, Set
 from dataclasses import dataclass
-from typing import Any, Generic, TypeVar
-
-_T = TypeVar("_T")
-_U = TypeVar("_U")
+from typing import Any
 
 SMALL = 16
 """Up to this size, a set is a ``frozenset``. Explorations hash their memories, which are small."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class SortedSet(Set[_T]):
+class SortedSet[T](Set[T]):
     """An immutable set in the order of a key. It equals the ``frozenset`` of its items."""
 
-    items: tuple[_T, ...]
+    items: tuple[T, ...]
     keys: int
     """The number of distinct keys."""
 
     @classmethod
-    def _from_iterable(cls, items: Iterable[_U], /) -> frozenset[_U]:
+    def _from_iterable[U](cls, items: Iterable[U], /) -> frozenset[U]:
         return frozenset(items)
 
     def __contains__(self, item: object) -> bool:
         return item in self.items
 
-    def __iter__(self) -> Iterator[_T]:
+    def __iter__(self) -> Iterator[T]:
         return iter(self.items)
 
     def __len__(self) -> int:
@@ -52,32 +47,30 @@ class SortedSet(Set[_T]):
 
 
 @dataclass(frozen=True)
-class SetKey(Generic[_T]):
+class SetKey[T]:
     """Operations on sets whose items are looked up by ``key``."""
 
-    key: Callable[[_T], Any]
+    key: Callable[[T], Any]
 
-    def in_order(self, items: Set[_T]) -> Sequence[_T]:
+    def in_order(self, items: Set[T]) -> Sequence[T]:
         """The items by ascending key."""
         return items.items if type(items) is SortedSet else sorted(items, key=self.key)
 
-    def between(self, items: Set[_T], low: Any, high: Any) -> Sequence[_T]:
+    def between(self, items: Set[T], low: Any, high: Any) -> Sequence[T]:
         """The items with a key from ``low`` to ``high``."""
         ordered = self.in_order(items)
         key = self.key
         return ordered[bisect_left(ordered, low, key=key) : bisect_right(ordered, high, key=key)]
 
-    def at(self, items: Set[_T], key: object) -> Sequence[_T]:
+    def at(self, items: Set[T], key: object) -> Sequence[T]:
         """The items with this key."""
         return self.between(items, key, key)
 
-    def is_unique(self, items: Set[_T]) -> bool:
+    def is_unique(self, items: Set[T]) -> bool:
         """Whether no two items have the same key."""
         return self._count(items) == len(items)
 
-    def updated(
-        self, items: Set[_T], added: Collection[_T], removed: Collection[_T] = ()
-    ) -> Set[_T]:
+    def updated(self, items: Set[T], added: Collection[T], removed: Collection[T] = ()) -> Set[T]:
         """``items`` without ``removed``, which it has, and with ``added``, which it then lacks."""
         if not (added or removed):
             return items
@@ -94,9 +87,9 @@ class SetKey(Generic[_T]):
             insort(ordered, item, key=key)
         return SortedSet(tuple(ordered), keys)
 
-    def _count(self, items: Set[_T]) -> int:
+    def _count(self, items: Set[T]) -> int:
         return items.keys if type(items) is SortedSet else len({*map(self.key, items)})
 
-    def _has(self, ordered: Sequence[_T], key: Any) -> bool:
+    def _has(self, ordered: Sequence[T], key: Any) -> bool:
         place = bisect_left(ordered, key, key=self.key)
         return place < len(ordered) and bool(self.key(ordered[place]) == key)

@@ -4,8 +4,6 @@ Checks call ``violation`` after each step of a server, and report the sentence t
 election compares logs by their last entries alone (§5.4.1), which is sound only for ordered logs.
 """
 
-from __future__ import annotations
-
 from itertools import compress, count
 from operator import gt
 
@@ -29,7 +27,7 @@ class LogTermOrder(StepProperty[NodeState, Event, Output]):
         log = step.after.log
         first = _first_unchecked(step)
         terms = [log.term_at(first - 1) or 0, *map(term_of, log.between(first - 1, log.last_index))]
-        for place in compress(count(), map(gt, terms, terms[1:])):
+        for place in compress(count(), map(gt, terms, terms[1:], strict=False)):
             return (
                 f"in the log of S{step.node}, {position_text(terms[place + 1], first + place)} "
                 f"follows {position_text(terms[place], first + place - 1)}"

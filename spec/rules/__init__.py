@@ -28,8 +28,6 @@ There is a module for each topic. The rules of features are in `spec.extensions`
 ``CONTRIBUTING.md`` says how to add a rule.
 """
 
-from __future__ import annotations
-
 import copyreg
 from functools import cache
 from types import ModuleType

@@ -4,8 +4,6 @@ Each function gets one observed step of one server, and returns how that step br
 docstring, or None. `spec.rule_forms.Rule` explains the arguments of ``@rule``.
 """
 
-from __future__ import annotations
-
 from raft_ref import replication, role_name
 from raft_ref.messages import AppendEntries, AppendEntriesReply
 from raft_ref.types import Leader

@@ -5,8 +5,6 @@ docstring, or None. `spec.rule_forms.Rule` explains the arguments of ``@rule``. 
 ``evidence`` is the monitor's record of what the server has applied before.
 """
 
-from __future__ import annotations
-
 from raft_ref import commit
 from raft_ref.events import Apply, Restore
 from raft_ref.types import Index

@@ -5,8 +5,6 @@ docstring, or None. `spec.rule_forms.Rule` explains the arguments of ``@rule``. 
 ``evidence`` is the monitor's own record of the messages that have reached the server.
 """
 
-from __future__ import annotations
-
 from raft_ref import NotLeader, replication
 from spec.describe import servers_text
 from spec.observation.extensions.pulling import FetchRefused

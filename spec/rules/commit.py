@@ -5,8 +5,6 @@ docstring, or None. `spec.rule_forms.Rule` explains the arguments of ``@rule``. 
 by the ``evidence``, the monitor's own record of the messages that have reached the server.
 """
 
-from __future__ import annotations
-
 from raft_ref import commit, replication
 from spec.describe import term_text
 from spec.observation.observed_step import ObservedStep

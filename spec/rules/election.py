@@ -5,8 +5,6 @@ docstring, or None; see `spec.rule_forms`. Votes are counted by the ``evidence``
 record of the messages that have reached the server.
 """
 
-from __future__ import annotations
-
 from raft_ref import election, role_name
 from raft_ref.types import Candidate
 from spec.observation.observed_step import ObservedStep

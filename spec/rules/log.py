@@ -5,8 +5,6 @@ Each function gets one observed step of one server, and returns how that step br
 docstring, or None. `spec.rule_forms.Rule` explains the arguments of ``@rule``.
 """
 
-from __future__ import annotations
-
 from raft_ref import node, replication
 from raft_ref.messages import AppendEntries
 from spec.describe import entry_at, entry_text, term_text

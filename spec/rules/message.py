@@ -6,8 +6,6 @@ gets one observed step of one server, and returns how its messages break the rul
 implementations that use term 0 where the paper never does.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import compress, count
 from operator import not_

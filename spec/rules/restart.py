@@ -5,8 +5,6 @@ function's docstring, or None; see `spec.rule_forms`. With an asynchronous disk,
 with the state that was durable.
 """
 
-from __future__ import annotations
-
 from raft_ref import node
 from spec.observation.observed_step import ObservedStep
 from spec.rule_forms import Mismatch, rule

@@ -4,9 +4,7 @@ import asyncio
 import datetime
 import os
 import random
-import sys
 import time
-from contextlib import suppress
 
 
 async def program(seed):  # noqa: C901
@@ -14,7 +12,7 @@ async def program(seed):  # noqa: C901
     chance, log, tasks = random.Random(seed), [], []  # noqa: S311
     loop, lock, queue = asyncio.get_running_loop(), asyncio.Lock(), asyncio.Queue(2)
     event, semaphore = asyncio.Event(), asyncio.Semaphore(2)
-    if seed % 3 == 0 and sys.version_info >= (3, 12):
+    if seed % 3 == 0:
         loop.set_task_factory(asyncio.eager_task_factory)
 
     async def holding(guard):
@@ -86,8 +84,7 @@ async def eager_start():
     async def child():
         order.append("child")
 
-    options = {"eager_start": True} if sys.version_info >= (3, 14) else {}
-    task = asyncio.create_task(child(), name="x", **options)
+    task = asyncio.create_task(child(), name="x", eager_start=True)
     order.append("parent")
     await task
     return order, task.get_name()
@@ -109,8 +106,7 @@ async def closed_listener():
         server.sockets[0].fileno(),
     )
     await asyncio.sleep(0)
-    with suppress(AttributeError):  # it is new in Python 3.13
-        server.close_clients()
+    server.close_clients()
     server.close()
     await asyncio.wait([serving])
     return serving.cancelled(), server.is_serving(), has_descriptor > 0

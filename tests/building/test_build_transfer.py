@@ -1,7 +1,5 @@
 """A library's adapter starts on actors whose machine lacks the build."""
 
-from __future__ import annotations
-
 import shutil
 from contextlib import closing
 from pathlib import Path

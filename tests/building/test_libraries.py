@@ -1,7 +1,5 @@
 """``--library``, ``--source`` and the cache, with a toolchain that needs Python alone."""
 
-from __future__ import annotations
-
 import json
 import os
 import shlex

@@ -1,7 +1,5 @@
 """Exit code 0 means that the main properties were tested, and that no line was passed over."""
 
-from __future__ import annotations
-
 import json
 from types import SimpleNamespace
 

@@ -1,7 +1,5 @@
 """A default answer blames the right step, and gives only advice that is true."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """The default answer of each command, and the files that it names."""
 
-from __future__ import annotations
-
 import json
 import re
 import runpy

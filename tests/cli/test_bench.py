@@ -1,7 +1,5 @@
 """`raft-ref bench`: what it measures must be equal; how fast it is is nobody's business here."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from functools import cache

@@ -1,7 +1,5 @@
 """``raft-ref bench bugs`` and its corpus. The registry, the builds and the checks are faked."""
 
-from __future__ import annotations
-
 import json
 import re
 from itertools import pairwise

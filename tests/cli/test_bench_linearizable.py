@@ -1,7 +1,5 @@
 """`raft-ref bench linearizable`, on programs that stand in for installations."""
 
-from __future__ import annotations
-
 import json
 import shlex
 import sys

@@ -1,7 +1,5 @@
 """`raft-ref bench`: all explorers must find the same figures. Their speed is not tested."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """An option is declared once: what users type, its check and its place in reports follow."""
 
-from __future__ import annotations
-
 from dataclasses import fields
 from typing import get_args
 

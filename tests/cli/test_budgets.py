@@ -1,7 +1,5 @@
 """A budget of time is kept whatever is going on, and what was found by then is told."""
 
-from __future__ import annotations
-
 import gc
 import json
 import signal

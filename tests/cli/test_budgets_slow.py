@@ -1,7 +1,5 @@
 """The large cases of `tests.cli.test_budgets`."""
 
-from __future__ import annotations
-
 import pytest
 
 from model_check.conform.answer.stepped.explore import explore_summary

@@ -1,7 +1,5 @@
 """The words of caveats and severities, whatever a command has found."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

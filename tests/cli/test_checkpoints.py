@@ -1,7 +1,5 @@
 """``raft-ref check --checkpoint`` and ``--resume``."""
 
-from __future__ import annotations
-
 import json
 import shlex
 from pathlib import Path

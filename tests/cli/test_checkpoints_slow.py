@@ -1,7 +1,5 @@
 """The large cases of `tests.cli.test_checkpoints`."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """A job that fails says why where CI shows it: in an annotation, and in the text of JUnit XML."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 from xml.etree import ElementTree

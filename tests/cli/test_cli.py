@@ -1,7 +1,5 @@
 """`raft-ref` as its users run it: what goes to which stream, and with which exit code."""
 
-from __future__ import annotations
-
 import json
 import re
 import runpy

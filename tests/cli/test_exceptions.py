@@ -1,11 +1,10 @@
 """Requirements on all exception classes of the project."""
 
-from __future__ import annotations
-
 import importlib
 import inspect
 import pickle
 import pkgutil
+from annotationlib import Format
 from collections.abc import Iterator
 from types import ModuleType
 
@@ -64,7 +63,7 @@ def sample(kind: type[Exception]) -> Exception:
     """One with something in every field."""
     if not inspect.isfunction(kind.__init__):  # that of a builtin
         return kind("a reason")
-    fields = list(inspect.signature(kind).parameters.values())
+    fields = list(inspect.signature(kind, annotation_format=Format.STRING).parameters.values())
     if any(each.kind is each.VAR_POSITIONAL for each in fields):
         return kind("a reason")
     return kind(**{each.name: SAMPLES[each.annotation] for each in fields})

@@ -1,7 +1,5 @@
 """Each command enables the built-in deviations that a run needs, and names them."""
 
-from __future__ import annotations
-
 import gzip
 import json
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """``--help`` is short and whole, ``--help-all`` lacks nothing, and the examples are valid."""
 
-from __future__ import annotations
-
 import re
 import shlex
 

@@ -1,7 +1,5 @@
 """An error that nobody foresaw must not look like a verdict."""
 
-from __future__ import annotations
-
 import gc
 import sys
 

@@ -1,7 +1,5 @@
 """``raft-ref linearizable`` on the workloads that only add."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

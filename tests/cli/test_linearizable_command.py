@@ -1,11 +1,9 @@
 """``raft-ref linearizable``, and the format of what it judges."""
 
-from __future__ import annotations
-
 import json
 from itertools import permutations
 from pathlib import Path
-from typing import Any, TypeAlias
+from typing import Any
 
 import msgspec
 import pytest
@@ -19,7 +17,7 @@ from spec import formats
 from tests.linearizability.test_linearizability import ANOMALIES, SUBTLETIES
 from tests.support.histories import KeyValueHistory, any_histories, done
 
-Json: TypeAlias = dict[str, Any]
+Json = dict[str, Any]
 
 
 LINES = Draft202012Validator(formats.schema("history"))

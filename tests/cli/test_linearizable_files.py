@@ -1,7 +1,5 @@
 """``raft-ref linearizable`` on files as people bring them."""
 
-from __future__ import annotations
-
 import gzip
 import io
 import json

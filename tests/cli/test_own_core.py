@@ -1,7 +1,5 @@
 """`raft-ref check` on code of the user's, as `model_check.raft.own_core` describes it."""
 
-from __future__ import annotations
-
 import json
 import re
 import shlex
@@ -126,7 +124,7 @@ def test_no_two_functions_of_the_core_have_the_same_name() -> None:
         name
         for module in modules
         for name, value in vars(sys.modules[module]).items()
-        if isfunction(value) and value.__module__ == module
+        if isfunction(value) and value.__module__ == module and name != "__annotate__"
     ]
     assert len(modules) >= 6
     assert sorted(names) == sorted(

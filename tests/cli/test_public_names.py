@@ -1,7 +1,5 @@
 """The names that `model_check` gives its users; its documentation has examples of them."""
 
-from __future__ import annotations
-
 import ast
 import subprocess
 import sys

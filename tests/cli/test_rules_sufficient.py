@@ -1,7 +1,5 @@
 """``raft-ref rules sufficient`` on a profile that needs no lock."""
 
-from __future__ import annotations
-
 import json
 
 from model_check.cli.main import run

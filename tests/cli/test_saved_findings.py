@@ -1,7 +1,5 @@
 """Each finding can be saved, and its replay shows that finding."""
 
-from __future__ import annotations
-
 import json
 import shlex
 

@@ -1,7 +1,5 @@
 """The JSON schemas of all formats are generated from their types."""
 
-from __future__ import annotations
-
 import pytest
 
 from spec import formats

@@ -1,7 +1,5 @@
 """Tables: whatever the width, every value is there to be read."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from io import StringIO

@@ -1,7 +1,5 @@
 """The command ``raft-ref trace``."""
 
-from __future__ import annotations
-
 import gzip
 import json
 from pathlib import Path

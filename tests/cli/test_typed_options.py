@@ -3,14 +3,12 @@
 mypy checks how a command uses its options, but cannot know what click passes to it.
 """
 
-from __future__ import annotations
-
 import inspect
 from dataclasses import dataclass, field, fields, is_dataclass, make_dataclass
 from importlib import import_module
 from pathlib import Path
 from types import NoneType, UnionType
-from typing import Literal, Union, get_args, get_origin, get_type_hints
+from typing import Literal, TypeAliasType, get_args, get_origin, get_type_hints
 
 import click
 import pytest
@@ -65,7 +63,9 @@ def types_in(group):
 
 def alternatives(hint):
     """The classes and literal values that a type allows; for a tuple, those of its items."""
-    if get_origin(hint) in (Union, UnionType):
+    if isinstance(hint, TypeAliasType):
+        return alternatives(hint.__value__)
+    if isinstance(hint, UnionType):
         return frozenset().union(*map(alternatives, get_args(hint)))
     if get_origin(hint) is Literal:
         return frozenset(get_args(hint))

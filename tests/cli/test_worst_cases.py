@@ -1,7 +1,5 @@
 """A broken rule that serves only liveness says what happens at worst."""
 
-from __future__ import annotations
-
 from model_check.explain.severity import risk_of
 from model_check.explain.worst_cases import WORST_CASES
 from model_check.findings.consequence import risks_no_data

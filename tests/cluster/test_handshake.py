@@ -1,7 +1,5 @@
 """Servers accept connections only from members of their cluster that know the secret."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path

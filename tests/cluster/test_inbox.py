@@ -1,7 +1,5 @@
 """The queue of inputs: their order, and its limits."""
 
-from __future__ import annotations
-
 from raft_ref.cluster.server.frames import OVERHEAD, Forward, ForwardedReply, ForwardId, RaftFrame
 from raft_ref.cluster.server.inbox import (
     MAX_BATCH,

@@ -1,7 +1,5 @@
 """The contract of import-linter that keeps effects out of the core."""
 
-from __future__ import annotations
-
 import tomllib
 
 from tests.support.paths import ROOT

@@ -1,7 +1,5 @@
 """Everything that a server logs is lines of JSON."""
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import io

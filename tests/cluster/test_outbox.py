@@ -1,7 +1,5 @@
 """The queue of frames for a peer: their order, and which are dropped when it is full."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import replace
 

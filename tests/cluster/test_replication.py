@@ -1,7 +1,5 @@
 """Limits on AppendEntries that fit together, and messages that are merged or delayed."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from random import Random
 

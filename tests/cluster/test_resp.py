@@ -1,7 +1,5 @@
 """The Redis protocol, without sockets."""
 
-from __future__ import annotations
-
 import tracemalloc
 from random import Random
 

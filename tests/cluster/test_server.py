@@ -1,7 +1,5 @@
 """One server of the cluster, without effects: timers, requests, messages, changes."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from random import Random

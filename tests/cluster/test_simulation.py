@@ -1,7 +1,5 @@
 """The cluster under a simulated clock, network and disk."""
 
-from __future__ import annotations
-
 import json
 import os
 import pty

@@ -1,7 +1,5 @@
 """The large cases of `tests.cluster.test_simulation`."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from dataclasses import replace

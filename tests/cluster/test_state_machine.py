@@ -1,7 +1,5 @@
 """The key-value store that the cluster replicates, and its sessions."""
 
-from __future__ import annotations
-
 import tracemalloc
 from itertools import pairwise
 

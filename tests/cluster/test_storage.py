@@ -1,7 +1,5 @@
 """The storage restores what was saved, or detects that it cannot."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import sqlite3

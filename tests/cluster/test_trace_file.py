@@ -1,7 +1,5 @@
 """The trace file of a server stays consistent with its persistent state."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

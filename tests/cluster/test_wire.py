@@ -1,7 +1,5 @@
 """The encoding of frames: valid frames can be decoded, and all others are refused."""
 
-from __future__ import annotations
-
 import tracemalloc
 from dataclasses import fields, replace
 from hashlib import sha256

@@ -1,7 +1,5 @@
 """A failed proof becomes a run with the faulty line, unless the Raft is correct."""
 
-from __future__ import annotations
-
 import pytest
 
 from model_check.cli.main import run as raft_ref

@@ -1,7 +1,5 @@
 """If a rule of Raft is removed from the core, the checker or the random runs find a violation."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

@@ -1,7 +1,5 @@
 """The large cases of `tests.core.test_broken_cores`."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import Phase, given, settings
 

@@ -1,8 +1,6 @@
 """The core, explored within small bounds with all properties and rules. This can notice changes of
 the core that other tests miss."""
 
-from __future__ import annotations
-
 import pytest
 
 from model_check.raft.bounds import Bounds

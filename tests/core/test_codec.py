@@ -1,7 +1,5 @@
 """The JSON codec is exactly reversible, and refuses invalid input only with `CodecError`."""
 
-from __future__ import annotations
-
 import copy
 import json
 import re

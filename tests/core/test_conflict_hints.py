@@ -1,7 +1,5 @@
 """Conflict hints save requests until two logs match, and never count as an acknowledgement."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest
@@ -129,7 +127,7 @@ def rejections(leader: Log, follower: Log) -> int:
 @given(diverged())
 def test_one_rejection_for_each_conflicting_term_of_the_follower(logs: tuple[Log, Log]) -> None:
     leader, follower = logs
-    conflicting = {each.term for each in follower.entries} - {each.term for each in leader.entries}
+    conflicting = {each.term for each in follower.entries[last_match(leader, follower) :]}
     assert rejections(leader, follower) <= 1 + len(conflicting)
 
 

@@ -1,7 +1,5 @@
 """An asynchronous disk: which outputs wait for which writes."""
 
-from __future__ import annotations
-
 from raft_ref import AppendEntriesReply, Entry, Log, PersistentState, RequestVoteReply
 from raft_ref.disk import AsyncDisk, Write, complete, submit
 

@@ -1,7 +1,5 @@
 """The no-op entry, pre-vote, stickiness, check-quorum and transfer, in scenarios."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """The records from which all formats take the names and fields of events."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import pytest

@@ -1,7 +1,5 @@
 """The names of features, and of the events that they need."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """Figure 2 by itself: a whole server, without extensions, whose tables are true."""
 
-from __future__ import annotations
-
 import ast
 import inspect
 import re

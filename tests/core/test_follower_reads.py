@@ -1,7 +1,5 @@
 """Dissertation §6.4: reads at followers."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """`raft_ref.step` is pure and total, and keeps states consistent."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

@@ -3,8 +3,6 @@
 A search keeps millions of similar values in sets, so collisions would make it quadratic.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from raft_ref import AppendEntries, Entry, Log, PersistentState

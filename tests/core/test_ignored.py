@@ -1,7 +1,5 @@
 """Events that a server ignores, rejects, or only answers."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import product
 

@@ -1,7 +1,5 @@
 """Quorums of fixed and of joint members."""
 
-from __future__ import annotations
-
 from hypothesis import given
 from hypothesis import strategies as st
 

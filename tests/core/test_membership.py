@@ -1,7 +1,5 @@
 """Membership changes in the core (§6; dissertation §4). Every step is checked against the rules."""
 
-from __future__ import annotations
-
 import pytest
 
 from raft_ref import (

@@ -1,7 +1,5 @@
 """Requirements on every step of a server, whatever the rest of the cluster does."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """§7: logs whose first entries a snapshot has replaced."""
 
-from __future__ import annotations
-
 import pytest
 
 from raft_ref import (

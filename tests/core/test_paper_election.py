@@ -1,7 +1,5 @@
 """§5.2: leader election."""
 
-from __future__ import annotations
-
 import pytest
 
 from raft_ref import (

@@ -1,7 +1,5 @@
 """The logs of Figures 6, 7 and 8, entry for entry."""
 
-from __future__ import annotations
-
 import pytest
 
 from raft_ref import AppendEntries, AppendEntriesReply, Candidate, Leader, Term

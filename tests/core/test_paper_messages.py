@@ -1,7 +1,5 @@
 """Messages of Figure 2 are accepted if a server of the cluster can have sent them."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

@@ -1,7 +1,5 @@
 """§5.3 with messages that are lost, delayed or duplicated, or that no correct server sends."""
 
-from __future__ import annotations
-
 from raft_ref import AppendEntries, AppendEntriesReply, Entry, Follower, RequestVote
 from tests.support.cluster import acknowledgement, appends, entries_of, established, sent
 

@@ -1,7 +1,5 @@
 """§5.3: log replication."""
 
-from __future__ import annotations
-
 import pytest
 
 from raft_ref import (

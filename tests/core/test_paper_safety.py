@@ -1,7 +1,5 @@
 """§5.4: which servers can be elected, and which entries are committed."""
 
-from __future__ import annotations
-
 import pytest
 
 from raft_ref import (

@@ -1,7 +1,5 @@
 """§5.5 and §8: crashes and clients."""
 
-from __future__ import annotations
-
 from raft_ref import (
     AppendEntries,
     AppendEntriesReply,

@@ -1,7 +1,5 @@
 """§5.1: servers adopt higher terms, and reject messages of older ones."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

@@ -1,7 +1,5 @@
 """Pipelining: entries are sent once, within a window, and are sent again only if they are lost."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """Property tests of membership changes: single steps, and long runs of whole clusters."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 from hypothesis import given

@@ -1,7 +1,5 @@
 """The large cases of `tests.core.test_random_membership`."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """Dissertation §6.4 and §6.4.1: reads by index, and leases."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

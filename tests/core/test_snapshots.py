@@ -1,7 +1,5 @@
 """§7, Figure 13: compaction, and sending and installing snapshots."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

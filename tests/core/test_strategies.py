@@ -1,7 +1,5 @@
 """The strategies of `model_check.raft.strategies` cover all cases that are worth testing."""
 
-from __future__ import annotations
-
 import importlib
 import sys
 

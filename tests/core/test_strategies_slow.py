@@ -1,7 +1,5 @@
 """The large cases of `tests.core.test_strategies`."""
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import get_args
 

@@ -1,7 +1,5 @@
 """`Log`, `IndexMap`, the roles and `Config`, compared with simple models."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from itertools import combinations, product

@@ -1,7 +1,5 @@
 """The limits of well-formed messages, and the error that names the field which is out of them."""
 
-from __future__ import annotations
-
 import pickle
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """The command ``python -m tests.detection``."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable
 from concurrent.futures import ThreadPoolExecutor
@@ -71,7 +69,7 @@ def harm_command(
             for each in suspects if tenth == 10 else ():
                 if not each.harm:
                     replay_known_runs(each)
-            lines |= {each.key: each for each in map(_line, mutants, suspects)}
+            lines |= {each.key: each for each in map(_line, mutants, suspects, strict=False)}
             record.write(path, lines.values())
             click.echo(f"{search.steps:,} steps: {_effects(lines.values())}")
 

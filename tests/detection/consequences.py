@@ -8,8 +8,6 @@ command does. For a bug that `is_held_out`, that is repeated with the steps of t
 and without the bug's own known run, which an unknown bug would not have.
 """
 
-from __future__ import annotations
-
 import zlib
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace

@@ -8,8 +8,6 @@ The runs are not the plan's: none is kept or extended, their sizes are drawn ane
 consists of uniformly random moves.
 """
 
-from __future__ import annotations
-
 import signal
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence

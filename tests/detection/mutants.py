@@ -1,7 +1,5 @@
 """The mechanical mutants of the core, in two halves."""
 
-from __future__ import annotations
-
 import ast
 import hashlib
 import inspect
@@ -9,7 +7,7 @@ import sys
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Literal, TypeAlias
+from typing import Literal
 
 import msgspec
 
@@ -19,7 +17,7 @@ from tests.detection.operators import confused
 from tests.mutation.faults import Change, Fault, faults_in
 from tests.support.paths import ROOT
 
-Half: TypeAlias = Literal["tuning", "held-out"]
+Half = Literal["tuning", "held-out"]
 
 
 @dataclass(frozen=True)
@@ -54,9 +52,7 @@ class CoreMutant:
         names = ", ".join(sorted(used & vars(module).keys() - {self.original.__name__}))
         imports = f"from {module.__name__} import {names}\n" if names else ""
         path = directory / f"mutant_{self.key}.py"
-        path.write_text(
-            f"from __future__ import annotations\n{imports}\n{ast.unparse(scope)}\n", "utf-8"
-        )
+        path.write_text(f"{imports}\n{ast.unparse(scope)}\n", "utf-8")
         return f"{path}:{self.change.function}"
 
 

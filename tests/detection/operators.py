@@ -1,7 +1,5 @@
 """Operators for the slips that people make in Raft, which those of `tests.mutation` do not make."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import libcst as cst

@@ -1,10 +1,8 @@
 """The record of a measurement: a line for each mutant."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from pathlib import Path
-from typing import Literal, TypeAlias, get_args
+from typing import Literal, get_args
 
 import msgspec
 
@@ -16,9 +14,9 @@ HELD_OUT = Path(__file__).parent / "held-out.ndjson"
 REGRESSIONS = HELD_OUT.with_name("regressions.ndjson")
 """Harmful mutants that are no longer held out. The slow parts must still find or refute them."""
 
-Trial: TypeAlias = Literal["check", "conform with no-ops", "conform without no-ops"]
+Trial = Literal["check", "conform with no-ops", "conform without no-ops"]
 TRIALS: tuple[Trial, ...] = get_args(Trial)
-Effect: TypeAlias = Literal["none", "harmless", "raises", "harmful"]
+type Effect = Literal["none", "harmless", "raises", "harmful"]
 
 
 class Line(msgspec.Struct, omit_defaults=True, forbid_unknown_fields=True):

@@ -4,8 +4,6 @@ The subjects are the core and each control of the catalogue. A control gets all 
 user's function does, although the catalogue gives it only those that it was written for.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator
 from concurrent.futures import ProcessPoolExecutor

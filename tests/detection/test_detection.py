@@ -1,7 +1,5 @@
 """The measurement of detection: its mutants, its search for harm, and the figures in the manual."""
 
-from __future__ import annotations
-
 import ast
 import inspect
 from dataclasses import dataclass

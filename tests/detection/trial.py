@@ -1,7 +1,5 @@
 """Running the plain commands on a mutant, as a user would."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 

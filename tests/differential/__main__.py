@@ -1,7 +1,5 @@
 """The command line of differential testing."""
 
-from __future__ import annotations
-
 import secrets
 import sys
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """The reference explorer against the compiled one, on generic systems and on Raft."""
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import dataclass, replace
 from typing import Any

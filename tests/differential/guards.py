@@ -1,7 +1,5 @@
 """Rules against their guards in the proof, on random steps."""
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import dataclass
 from pprint import pformat

@@ -1,7 +1,5 @@
 """Runs comparisons in rounds. Hypothesis generates the cases of a round, and shrinks a failure."""
 
-from __future__ import annotations
-
 import signal
 import traceback
 from collections import Counter, defaultdict
@@ -10,7 +8,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from itertools import count
 from time import monotonic
-from typing import Any, Generic, TypeVar
+from typing import Any
 from unittest.mock import patch
 
 import hypothesis
@@ -21,11 +19,9 @@ from hypothesis.internal.constants_ast import Constants
 
 from model_check.support.deadline import Deadline, enforced
 
-Case = TypeVar("Case")
-
 
 @dataclass(frozen=True, kw_only=True)
-class Comparison(Generic[Case]):
+class Comparison[Case]:
     """Two implementations of the same thing, and the cases on which they must agree."""
 
     name: str
@@ -102,7 +98,7 @@ class Rounds:
             self.run(comparison, next(numbers[comparison.name]))
             seconds[comparison.name] += monotonic() - started
 
-    def run(self, comparison: Comparison[Case], number: int) -> None:
+    def run[Case](self, comparison: Comparison[Case], number: int) -> None:
         """Run one round, and shrink its first disagreement.
 
         Raises:
@@ -126,7 +122,7 @@ class Rounds:
                 raise  # a defect of the strategy
             self.findings.is_shrunk = not isinstance(error, hypothesis.errors.Flaky)
 
-    def _compare(self, comparison: Comparison[Case], number: int, case: Case) -> None:
+    def _compare[Case](self, comparison: Comparison[Case], number: int, case: Case) -> None:
         # Explorers and the trace checker catch an interrupt, and return an incomplete result. So
         # the deadline is checked before a result counts, as agreement or as disagreement.
         try:

@@ -4,8 +4,6 @@ Every request and reply is encoded and decoded as usual. Only the pipes are miss
 process would take far longer than playing a run.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from dataclasses import dataclass

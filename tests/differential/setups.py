@@ -1,7 +1,5 @@
 """Random small bounds and networks for Raft. They shrink towards Figure 2 with few states."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import fields, replace
 from typing import Any

@@ -1,7 +1,5 @@
 """Each comparison agrees on fixed cases, and finds a fault on one of its sides."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 
@@ -20,7 +18,7 @@ from spec.monitor.profiles import Profile
 from spec.proof.guards import GUARDS
 from spec.rules import RULES_BY_ID
 from tests.differential import explorers, guards, traces
-from tests.differential.harness import Case, Comparison, Rounds
+from tests.differential.harness import Comparison, Rounds
 from tests.support.random_steps import random_steps
 
 SEED = 1
@@ -34,7 +32,7 @@ def _java() -> None:
         pytest.skip(str(missing))
 
 
-def assert_agrees(comparison: Comparison[Case], cases: int) -> None:
+def assert_agrees[Case](comparison: Comparison[Case], cases: int) -> None:
     rounds = Rounds(SEED)
     rounds.run(replace(comparison, cases_per_round=cases), 0)
     assert rounds.findings.disagreement is None

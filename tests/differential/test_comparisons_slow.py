@@ -1,7 +1,5 @@
 """Each comparison finds and shrinks a fault on one of its sides."""
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import replace
 
@@ -13,7 +11,7 @@ from model_check.raft.check import Setup
 from model_check.trace.delivery import Delivery
 from raft_ref import Log
 from tests.differential import explorers, guards, tlc, traces
-from tests.differential.harness import Case, Comparison, Rounds
+from tests.differential.harness import Comparison, Rounds
 from tests.differential.test_comparisons import (
     SEED,
     _java,
@@ -28,7 +26,7 @@ pytestmark = pytest.mark.slow("kernel")
 __all__ = ["_java"]  # fixtures
 
 
-def shrunk(comparison: Comparison[Case]) -> Case:
+def shrunk[Case](comparison: Comparison[Case]) -> Case:
     """The case on which the first round disagrees in the end."""
     compared: list[Case] = []
 

@@ -1,13 +1,10 @@
 """Seeds, rounds, interrupts and exit codes of differential testing."""
 
-from __future__ import annotations
-
 import re
 import signal
 from collections import Counter
 from collections.abc import Callable
 from contextlib import suppress
-from typing import TypeAlias
 
 import pytest
 from click.testing import CliRunner, Result
@@ -18,8 +15,8 @@ from hypothesis.internal.constants_ast import Constants
 from tests.differential.__main__ import COMMAND, COMPARISONS, main
 from tests.differential.harness import Comparison, Rounds, assert_equal
 
-Compare: TypeAlias = Callable[[int], Counter[str]]
-Run: TypeAlias = Callable[..., Result]
+Compare = Callable[[int], Counter[str]]
+Run = Callable[..., Result]
 
 
 def of_numbers(compare: Compare) -> Comparison[int]:

@@ -1,7 +1,5 @@
 """Our figures against those of TLC on ``spec/tla/raft.tla``, in random small bounds."""
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Play against the trace checker: both check the same run of the core or of a mutant."""
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import dataclass, replace
 from functools import lru_cache

@@ -1,7 +1,5 @@
 """The address of a page holds everything that the page shows."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

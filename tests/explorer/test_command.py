@@ -1,7 +1,5 @@
 """``raft-ref explore`` opens what other commands have written, and these read what it copies."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import re

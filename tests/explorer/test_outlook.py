@@ -1,7 +1,5 @@
 """The explorer's outlook agrees with a search that only calls the core's ``step``."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import Iterator
 from functools import cache

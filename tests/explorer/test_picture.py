@@ -1,9 +1,7 @@
 """The picture shows the end of each log and each message, and folds only what has no effect."""
 
-from __future__ import annotations
-
 import pytest
-from hypothesis import given
+from hypothesis import example, given
 from hypothesis import strategies as st
 
 from model_check.explorer.address import VIEWS, parse_address
@@ -23,6 +21,7 @@ def timeline_of(query: str) -> TimelineDrawing:
 
 @pytest.mark.expensive
 @given(st.lists(st.tuples(st.integers(0, 30), st.integers(0, 30)), min_size=1, max_size=5))
+@example([(0, 8), (6, 4), (12, 2), (16, 2), (2, 2)])
 def test_each_entry_stands_under_its_index_and_each_log_shows_its_end(
     sizes: list[tuple[int, int]],
 ) -> None:

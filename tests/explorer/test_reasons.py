@@ -1,7 +1,5 @@
 """The explorer says why a server refuses something, and which rule demands it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

@@ -1,7 +1,5 @@
 """Runs in the explorer: taken on the core or a mutant, checked, compared, and searched."""
 
-from __future__ import annotations
-
 import random
 import re
 from dataclasses import replace

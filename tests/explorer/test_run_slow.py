@@ -1,7 +1,5 @@
 """The large cases of `tests.explorer.test_run`."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.explorer.test_run import alarms

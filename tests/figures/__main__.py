@@ -1,7 +1,5 @@
 """The command ``python -m tests.figures``."""
 
-from __future__ import annotations
-
 import os
 import sys
 import time

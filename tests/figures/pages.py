@@ -1,7 +1,5 @@
 """The tables and sentences that show the published figures, for `tests.regenerate.tables`."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence

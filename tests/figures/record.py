@@ -1,7 +1,5 @@
 """The file of the published figures, each with its release, machine and method."""
 
-from __future__ import annotations
-
 import hashlib
 import os
 import platform
@@ -9,7 +7,6 @@ import re
 import subprocess
 import tomllib
 from pathlib import Path
-from typing import TypeAlias
 
 import msgspec
 
@@ -17,7 +14,7 @@ from raft_ref.entry import OURS
 from tests.support.paths import ROOT
 
 PATH = Path(__file__).with_name("figures.json")
-Values: TypeAlias = dict[str, int | float]
+type Values = dict[str, int | float]
 
 
 class Figure(msgspec.Struct, kw_only=True, omit_defaults=True, forbid_unknown_fields=True):
@@ -33,7 +30,7 @@ class Figure(msgspec.Struct, kw_only=True, omit_defaults=True, forbid_unknown_fi
     values: Values
 
 
-Record: TypeAlias = dict[str, Figure]
+Record = dict[str, Figure]
 """By name, as ``GROUP/SUBJECT``."""
 
 

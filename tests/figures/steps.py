@@ -1,7 +1,5 @@
 """The measurements. Each runs raft-ref as a user would, and takes at most a few minutes."""
 
-from __future__ import annotations
-
 import os
 import shlex
 import sys
@@ -10,7 +8,7 @@ from contextlib import chdir
 from functools import partial
 from statistics import median
 from tempfile import TemporaryDirectory
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 from unittest import mock
 
 import msgspec
@@ -45,8 +43,6 @@ SCRIPTS = {
 SAMPLE = [(library, bug) for library, bug in select_bugs() if bug.commit >= "8"]
 """The bugs of the blind sample, which was drawn from the hashes that begin with 8 to f."""
 
-_Report = TypeVar("_Report")
-
 
 class Step(NamedTuple):
     """One measurement."""
@@ -77,7 +73,7 @@ def _prepare(arguments: str) -> None:
         raise BenchFailed(f"raft-ref {arguments}: exit code {done.exit_code}: {done.complaint}")
 
 
-def _report(arguments: str, kind: type[_Report]) -> _Report:
+def _report[ReportT](arguments: str, kind: type[ReportT]) -> ReportT:
     done = timed(_words(f"{arguments} --json -"))
     try:
         return msgspec.json.decode(done.output, type=kind)

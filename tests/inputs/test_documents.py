@@ -1,7 +1,5 @@
 """Schedules, profiles, settings, reports and vectors, however they were saved."""
 
-from __future__ import annotations
-
 import io
 import json
 import sys

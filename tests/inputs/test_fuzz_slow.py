@@ -3,8 +3,6 @@
 The seeds are new in each run; FUZZ_SEED repeats one, and FUZZ_SEEDS says how many there are.
 """
 
-from __future__ import annotations
-
 import os
 import random
 import signal

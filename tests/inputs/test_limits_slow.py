@@ -1,7 +1,5 @@
 """Input past a limit is refused, and a search ends with a verdict, under ``ulimit -v 3000000``."""
 
-from __future__ import annotations
-
 import gzip
 import resource
 import subprocess

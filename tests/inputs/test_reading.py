@@ -1,7 +1,5 @@
 """From arguments to files, from files to lines, and from lines to records."""
 
-from __future__ import annotations
-
 import bz2
 import gzip
 import io

@@ -1,7 +1,5 @@
 """A trace gets the verdict of the clean file however it is written, and says what was read."""
 
-from __future__ import annotations
-
 import gzip
 import json
 import re

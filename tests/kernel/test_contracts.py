@@ -1,7 +1,5 @@
 """Systems that break a contract are refused; unusual but valid ones are explored correctly."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterable, Iterator
 from dataclasses import dataclass, replace
 from itertools import count, permutations

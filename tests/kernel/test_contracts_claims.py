@@ -1,7 +1,5 @@
 """Wrong claims of a node, about symmetry or for reductions, are detected."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from typing import cast
 
@@ -10,7 +8,7 @@ import pytest
 from model_check.kernel.engine import explorer
 from model_check.kernel.engine.search import EngineOptions
 from model_check.kernel.explore import UNLIMITED, AsymmetryError, UnsoundReductionError
-from model_check.kernel.node import Outcome, T
+from model_check.kernel.node import Outcome
 from spec.property_forms import HistoryProperty, Property, Renaming, Step
 from tests.support.engines import both_agree, compiled
 from tests.support.toys import Counters, NeverCountsDown, Nondeterministic, Ping, counters
@@ -29,7 +27,7 @@ class Pair(Counters):
     def renamings(self) -> Iterable[Renaming]:
         return Renaming.all_of(2)
 
-    def rename(self, value: T, renaming: Renaming) -> T:
+    def rename[T](self, value: T, renaming: Renaming) -> T:
         if not isinstance(value, Ping):
             return value
         source, destination = renaming.node(value.source), renaming.node(value.destination)
@@ -78,7 +76,7 @@ class Renamer(Pair):
         super().__init__()
         self.renamed = renamed
 
-    def rename(self, value: T, renaming: Renaming) -> T:
+    def rename[T](self, value: T, renaming: Renaming) -> T:
         return cast(T, self.renamed(super().rename(value, renaming), renaming))
 
 
@@ -124,7 +122,7 @@ class TwoEvents(Pair):
     def step(self, node: int, state: int, event: ToyEvent) -> ToyOutcome:
         return Outcome(2) if event == "jump" else Outcome(max(state, 1))
 
-    def rename(self, value: T, renaming: Renaming) -> T:
+    def rename[T](self, value: T, renaming: Renaming) -> T:
         return cast(T, "tick") if value == "tock" else super().rename(value, renaming)
 
 

@@ -1,7 +1,5 @@
 """The large cases of `tests.kernel.test_contracts_claims`."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import assume, given, settings
 

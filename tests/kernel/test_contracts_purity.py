@@ -1,7 +1,5 @@
 """The check at the end of an exploration, which repeats some steps."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from itertools import cycle
 from typing import Any

@@ -1,7 +1,5 @@
 """The closed system with asynchronous disks."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from dataclasses import replace

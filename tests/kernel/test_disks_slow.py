@@ -1,7 +1,5 @@
 """The large cases of `tests.kernel.test_disks`."""
 
-from __future__ import annotations
-
 import pytest
 
 from model_check.raft.bounds import Bounds

@@ -1,7 +1,5 @@
 """The engine on actors finds what it finds on threads, whichever worker is lost on the way."""
 
-from __future__ import annotations
-
 import io
 import os
 import subprocess

@@ -1,7 +1,5 @@
 """The compiled explorer agrees with the reference explorer on Raft, both correct and broken."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Beam search: what it finds is real, but it may miss violations."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,9 +1,7 @@
 """Details that the compiled explorer must respect, each with a small system that isolates it."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator
-from typing import NamedTuple, TypeAlias, cast
+from typing import NamedTuple, cast
 
 import pytest
 
@@ -37,11 +35,11 @@ class Note(NamedTuple):
     text: str
 
 
-Happens: TypeAlias = "str | Note"
-Scripted: TypeAlias = System[int, Happens, str, Note, Hashable, Memory]
+type Happens = str | Note
+type Scripted = System[int, Happens, str, Note, Hashable, Memory]
 
 
-Moves: TypeAlias = "dict[tuple[int, int, str], tuple[int, str]]"
+type Moves = dict[tuple[int, int, str], tuple[int, str]]
 
 
 class Script(Node[int, Happens, str, Note]):

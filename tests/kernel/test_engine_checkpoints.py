@@ -1,7 +1,5 @@
 """A search that is stopped and resumed finds what an undisturbed one finds."""
 
-from __future__ import annotations
-
 import errno
 import os
 import shutil
@@ -11,7 +9,7 @@ from functools import cache
 from itertools import count
 from pathlib import Path
 from stat import S_ISREG
-from typing import Any, TypeAlias
+from typing import Any
 
 import pytest
 
@@ -44,7 +42,7 @@ from tests.kernel.test_engine_symmetry import (
 from tests.support.sizes import each_value_once, sized
 from tests.support.toys import NeverAllAtTwo, Ping
 
-AnySystem: TypeAlias = System[Any, Any, Any, Any, Any, Any]
+type AnySystem = System[Any, Any, Any, Any, Any, Any]
 
 TWO = EngineOptions(workers=2)
 SMALL = toy(Twins(count=2, limit=3), NeverFarApart())

@@ -1,7 +1,5 @@
 """The large cases of `tests.kernel.test_engine_checkpoints`."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Both explorers agree on systems that are not Raft, many of them random."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable
 from typing import cast
 

@@ -1,7 +1,5 @@
 """The large cases of `tests.kernel.test_engine_generic`."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

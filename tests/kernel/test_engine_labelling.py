@@ -1,7 +1,5 @@
 """Symmetry reduction with large groups: generators and canonical labelling."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from itertools import combinations
 from typing import cast
@@ -10,7 +8,7 @@ import pytest
 
 from model_check.kernel.engine import symmetry
 from model_check.kernel.explore import AsymmetryError, Budget
-from model_check.kernel.node import Outcome, T
+from model_check.kernel.node import Outcome
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup, check
 from spec.property_forms import Milestone, Renaming
@@ -44,7 +42,7 @@ class Pointers(Counters):
     def renamings(self) -> Iterable[Renaming]:
         return (each for each in Renaming.all_of(self.count) if self._allows(each.nodes))
 
-    def rename(self, value: T, renaming: Renaming) -> T:
+    def rename[T](self, value: T, renaming: Renaming) -> T:
         renamed = renaming.node(int(str(value)))
         return cast(T, str(renamed) if isinstance(value, str) else renamed)
 

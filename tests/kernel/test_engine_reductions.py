@@ -1,7 +1,5 @@
 """Reductions other than symmetry: the same verdict from far fewer states."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable
 from functools import cache
 from typing import Any

@@ -1,7 +1,5 @@
 """The large cases of `tests.kernel.test_engine`."""
 
-from __future__ import annotations
-
 from itertools import product
 
 import pytest

@@ -1,7 +1,5 @@
 """The state store: packed rows and their hash index."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 

@@ -1,7 +1,5 @@
 """Symmetry reduction: it saves states, loses none, and is verified."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import cast
 
@@ -15,7 +13,7 @@ from model_check.kernel.explore import UNLIMITED, AsymmetryError
 from model_check.kernel.explore import explore as explore_by_reference
 from model_check.kernel.monitor import Memory, PropertyMonitor
 from model_check.kernel.network import Replayable
-from model_check.kernel.node import Outcome, T
+from model_check.kernel.node import Outcome
 from model_check.kernel.system import System
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
@@ -66,7 +64,7 @@ class Twins(Counters):
     def renamings(self) -> Iterator[Renaming]:
         return Renaming.all_of(2)
 
-    def rename(self, value: T, renaming: Renaming) -> T:
+    def rename[T](self, value: T, renaming: Renaming) -> T:
         if isinstance(value, Ping):
             source, destination = renaming.node(value.source), renaming.node(value.destination)
             return cast(T, Ping(source, destination, value.number))

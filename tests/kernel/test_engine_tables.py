@@ -1,9 +1,7 @@
 """The tables of the compiled explorer keep the invariants that `layout` states."""
 
-from __future__ import annotations
-
 from dataclasses import replace
-from typing import Any, TypeAlias
+from typing import Any
 
 import numpy as np
 import pytest
@@ -27,7 +25,7 @@ from tests.kernel.test_engine_checkpoints import AnySystem
 from tests.support.engines import all_states
 from tests.support.toys import Counters, counters
 
-AnyColumns: TypeAlias = BaseColumns[Any, Any, Any, Any, Any, Any]
+type AnyColumns = BaseColumns[Any, Any, Any, Any, Any, Any]
 
 ONE = EngineOptions(workers=1)
 ELECTION = Setup(bounds=Bounds(servers=2, max_log=0, restarts=True))

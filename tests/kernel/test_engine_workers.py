@@ -1,7 +1,5 @@
 """The result of a search does not depend on its workers, nor on where their tables are."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

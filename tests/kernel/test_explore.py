@@ -1,7 +1,5 @@
 """The reference explorer: its figures, its budgets and its counterexamples."""
 
-from __future__ import annotations
-
 import doctest
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The large cases of `tests.kernel.test_explore`."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable
 from dataclasses import replace
 

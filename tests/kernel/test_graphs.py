@@ -1,7 +1,5 @@
 """Components, fair cycles and backward search, compared with their definitions on random graphs."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from functools import reduce
 from itertools import combinations

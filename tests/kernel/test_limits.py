@@ -1,7 +1,5 @@
 """Each limit is met exactly, and each damage of a checkpoint is named."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

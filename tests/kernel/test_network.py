@@ -1,7 +1,5 @@
 """The three networks, with messages from node 1 to nodes 2 and 3."""
 
-from __future__ import annotations
-
 import pytest
 
 from model_check.kernel.actions import Deliver, Lose

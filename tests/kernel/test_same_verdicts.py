@@ -1,7 +1,5 @@
 """Reductions keep the verdict: on random systems and on all mutants, on every network."""
 
-from __future__ import annotations
-
 from collections import Counter
 from itertools import count
 

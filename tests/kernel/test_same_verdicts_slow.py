@@ -1,7 +1,5 @@
 """The large cases of `tests.kernel.test_same_verdicts`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Shortening keeps the violation, in every order of removal and whenever it is stopped."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

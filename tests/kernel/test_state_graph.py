@@ -1,7 +1,5 @@
 """`state_graph` has the states and transitions of the system, all of them or an error."""
 
-from __future__ import annotations
-
 import networkx as nx
 import pytest
 

@@ -1,7 +1,5 @@
 """The reason for a stop keeps its limit on the way to the code that branches on it."""
 
-from __future__ import annotations
-
 import pickle
 
 import pytest

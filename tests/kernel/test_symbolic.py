@@ -1,10 +1,8 @@
 """The symbolic explorer is exact, and simpler reductions of bounded queues would not be."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator
 from dataclasses import dataclass
-from typing import TypeAlias, cast
+from typing import cast
 
 import pytest
 
@@ -110,7 +108,7 @@ class NeverWritten(StepProperty[str, str, None]):
         return self.text if step.after == self.text else None
 
 
-DictationSystem: TypeAlias = System[str, str, None, str, Hashable, Memory]
+type DictationSystem = System[str, str, None, str, Hashable, Memory]
 
 
 def dictation(node: Dictation, text: str, network: object) -> DictationSystem:

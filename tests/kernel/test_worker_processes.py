@@ -1,7 +1,5 @@
 """How worker processes are started, here or on a cluster. No test here needs Ray."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

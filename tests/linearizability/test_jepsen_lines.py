@@ -1,7 +1,5 @@
 """A line of Jepsen's log says the same in whatever a terminal or a logger has put it."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

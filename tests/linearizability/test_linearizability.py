@@ -1,9 +1,6 @@
 """The linearizability checker: on known anomalies, and compared with brute force."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
-from typing import TypeAlias
 
 import pytest
 from hypothesis import given, settings
@@ -352,7 +349,7 @@ class Write:
         return f"write {self.value}"
 
 
-RegisterAction: TypeAlias = Read | Write
+type RegisterAction = Read | Write
 
 
 class Register:

@@ -4,8 +4,6 @@ The clock is read only now and then, so a budget of no time ends a search after 
 steps on every machine. All histories are short, so that a search also ends if it ignores a limit.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from model_check.linearizability.check import (

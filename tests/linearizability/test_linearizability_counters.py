@@ -1,7 +1,5 @@
 """The search for counters, against brute force and on long histories."""
 
-from __future__ import annotations
-
 import random
 from unittest.mock import patch
 

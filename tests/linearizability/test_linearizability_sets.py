@@ -1,7 +1,5 @@
 """The order of the operations on a set, against brute force and on long histories."""
 
-from __future__ import annotations
-
 import random
 
 import pytest

@@ -1,7 +1,5 @@
 """The large cases of `tests.linearizability.test_linearizability`."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given, settings
 

@@ -1,7 +1,5 @@
 """The search for the histories in files, compared with the definition."""
 
-from __future__ import annotations
-
 import pytest
 
 from model_check.bench.histories import HistoryShape, served

@@ -1,7 +1,5 @@
 """The search for the histories in files, compared with the definition on many histories."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.cli.test_linearizable_files import fuzz

@@ -1,7 +1,5 @@
 """The check of an order agrees with its definition, and an explanation can be read back."""
 
-from __future__ import annotations
-
 from itertools import combinations, product
 from random import Random
 

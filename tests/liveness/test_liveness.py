@@ -1,7 +1,5 @@
 """Liveness of the core: the quotient loses no run, and every lasso is a true, fair, bad run."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from functools import partial, reduce

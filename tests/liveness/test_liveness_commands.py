@@ -1,7 +1,5 @@
 """The commands about liveness: exit codes, reports, pages, and adapters."""
 
-from __future__ import annotations
-
 import json
 import sys
 from pathlib import Path

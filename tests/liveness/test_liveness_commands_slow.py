@@ -1,7 +1,5 @@
 """The large cases of `tests.liveness.test_liveness_commands`."""
 
-from __future__ import annotations
-
 import pytest
 
 from model_check.stepped.protocol.core import COMMAND

@@ -1,7 +1,5 @@
 """A cycle of a quotient is shown only if the servers really take it, lap after lap."""
 
-from __future__ import annotations
-
 import pytest
 
 from model_check.kernel.interning import Memo

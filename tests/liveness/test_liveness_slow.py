@@ -1,7 +1,5 @@
 """The large cases of `tests.liveness.test_liveness`."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

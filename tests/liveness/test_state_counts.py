@@ -1,7 +1,5 @@
 """The verdicts of small searches for fair cycles, and the sizes of their graphs."""
 
-from __future__ import annotations
-
 import pytest
 
 from model_check.kernel.explore import Budget

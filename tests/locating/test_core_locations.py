@@ -1,7 +1,5 @@
 """``raft-ref check`` and `step_machine` name the lines of a user's step function."""
 
-from __future__ import annotations
-
 import json
 import re
 import sys

@@ -1,7 +1,5 @@
 """Reading sources, stacks and coverage reports, and ranking functions, without a compiler."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 from xml.etree import ElementTree

@@ -1,7 +1,5 @@
 """Locations and coverage for a user's own Raft in Python, and the messages if there are none."""
 
-from __future__ import annotations
-
 import re
 import sys
 import time

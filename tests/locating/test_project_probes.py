@@ -1,7 +1,5 @@
 """Placing probes in a user's sources, and telling the Raft from the rest, without a compiler."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

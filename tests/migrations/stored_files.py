@@ -71,8 +71,7 @@ def enter_copy(release, directory, monkeypatch, command=None):
         if command and archive.name.removesuffix(".tar.xz") not in command:
             continue
         with tarfile.open(archive) as members:
-            members.extraction_filter = getattr(tarfile, "data_filter", None)  # since 3.11.4
-            members.extractall(directory)  # noqa: S202
+            members.extractall(directory, filter="data")
     (directory / "adapter").chmod(0o755)
     monkeypatch.chdir(directory)
     monkeypatch.setenv("PATH", str(Path(sys.executable).parent), prepend=os.pathsep)

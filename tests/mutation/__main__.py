@@ -1,7 +1,5 @@
 """The command ``python -m tests.mutation``: tries a random sample of faults, and keeps nothing."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import signal

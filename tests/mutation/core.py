@@ -5,8 +5,6 @@ of `raft_ref`, one expression at a time, and run the tests that reach the change
 if a mutant is neither killed nor explained here, or if an explanation applies to no mutant.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

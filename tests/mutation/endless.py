@@ -4,8 +4,6 @@ mutmut itself waits 15 times as long as all tests of the function take together,
 The limit also applies to its runs without a mutant, so a test that is merely slow kills nothing.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 from collections.abc import Generator

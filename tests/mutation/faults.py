@@ -5,8 +5,6 @@ which every rule and every kernel is. So only its operators are used, and a faul
 the source.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass

@@ -8,8 +8,6 @@ mutmut has no operators that take away a part of a check. Such faults matter mos
 checker with one of them still says ``holds``. They are added as `weakened`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import libcst as cst

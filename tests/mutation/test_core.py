@@ -1,7 +1,5 @@
 """The mutation score of the core passes only if each survivor has an explanation that fits it."""
 
-from __future__ import annotations
-
 import ast
 
 import pytest

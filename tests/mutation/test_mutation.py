@@ -1,7 +1,5 @@
 """Which faults there are, and which of them a sample counts as killed."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

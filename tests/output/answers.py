@@ -1,7 +1,5 @@
 """Random answers whose texts are as odd as a user's files and programs can make them."""
 
-from __future__ import annotations
-
 from typing import get_args
 
 from hypothesis import strategies as st

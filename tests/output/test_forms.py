@@ -1,7 +1,5 @@
 """Whatever an answer holds, each of its forms is well formed and agrees with the exit code."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from xml.etree import ElementTree

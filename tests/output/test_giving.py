@@ -1,7 +1,5 @@
 """What a command saves when it gives an answer, and where it prints it."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The text of an answer: what the caps leave out is counted, and users' text stays text."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Searches on an implementation behind an adapter."""
 
-from __future__ import annotations
-
 import sys
 import weakref
 from dataclasses import replace

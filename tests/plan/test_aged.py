@@ -1,7 +1,5 @@
 """The catalogue's runs in old clusters."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

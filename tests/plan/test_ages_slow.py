@@ -1,7 +1,5 @@
 """The guided runs of the plain check find each bug of `tests.support.age_bugs`."""
 
-from __future__ import annotations
-
 import pytest
 
 from model_check.plan.core import CoreSubject

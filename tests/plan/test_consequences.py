@@ -1,7 +1,5 @@
 """The consequences of a plan's findings, and their wording in reports."""
 
-from __future__ import annotations
-
 import json
 import shlex
 import sys

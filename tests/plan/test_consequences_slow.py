@@ -1,7 +1,5 @@
 """The large cases of `tests.plan.test_consequences`."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -85,7 +85,7 @@ BUGS = {
 def plant(function, old, new, monkeypatch):
     source, scope = inspect.getsource(function), {**function.__globals__}
     assert old in source
-    exec(f"from __future__ import annotations\n{source.replace(old, new, 1)}", scope)  # noqa: S102
+    exec(source.replace(old, new, 1), scope)  # noqa: S102
     monkeypatch.setattr(function, "__code__", scope[function.__name__].__code__)
 
 

@@ -1,7 +1,5 @@
 """Progress under lasting faults: limits of availability, violations, and their saved runs."""
 
-from __future__ import annotations
-
 import json
 import sys
 from contextlib import closing

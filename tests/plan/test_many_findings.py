@@ -1,7 +1,5 @@
 """The work and the report of a plan on an implementation with many findings."""
 
-from __future__ import annotations
-
 from contextlib import closing
 from dataclasses import replace
 

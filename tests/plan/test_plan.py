@@ -1,7 +1,5 @@
 """Plans: their verdicts, their budget, and the measurements behind their detection power."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable
 from concurrent.futures import Future

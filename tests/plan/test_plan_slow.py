@@ -1,7 +1,5 @@
 """The large cases of `tests.plan.test_plan`."""
 
-from __future__ import annotations
-
 import json
 import sys
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Searches that go on after a finding, and the causes of several bugs at once."""
 
-from __future__ import annotations
-
 import sys
 from contextlib import closing, contextmanager
 

@@ -1,7 +1,5 @@
 """All proofs of the core share the proofs of their facts."""
 
-from __future__ import annotations
-
 from functools import cache
 
 import pytest

@@ -1,7 +1,5 @@
 """The obligations are proved, and wrong ones are not."""
 
-from __future__ import annotations
-
 import json
 from functools import cache
 from typing import Any

@@ -1,7 +1,5 @@
 """Each action of the proof records what happens and nothing else, and excludes no legal step."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import fields
 from itertools import product

@@ -1,8 +1,6 @@
 """The proof of the core with membership changes and asynchronous disks, in cases that take a
 moment. `.ci/slow proofs` has all of it, and `tests/proof/prover` the bugs that it must refute."""
 
-from __future__ import annotations
-
 import random
 import runpy
 from collections import defaultdict

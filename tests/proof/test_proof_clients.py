@@ -1,7 +1,5 @@
 """The proof of the core reaches the client: answers, refusals, and the driver's snapshots."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

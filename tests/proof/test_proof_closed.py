@@ -3,8 +3,6 @@
 `tests/proof/prover/test_edits_slow.py` makes such edits in a copy of the source.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field, make_dataclass, replace
 from functools import wraps
 from unittest.mock import patch

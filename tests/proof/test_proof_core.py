@@ -1,8 +1,6 @@
 """The proof of the core, in cases that take a moment. `tests/integration/proofs` has all of
 Figure 2, and `.ci/slow proofs` all features."""
 
-from __future__ import annotations
-
 import runpy
 from dataclasses import replace
 from functools import cache
@@ -28,6 +26,7 @@ from model_check.support.deadline import Deadline
 from raft_ref import Config, ElectionTimeout, Entry, Event, Message, Role
 from raft_ref.features import FEATURES
 from raft_ref.schema import members_of
+from spec.proof.clients import client_obligations
 from spec.proof.guards import GUARDS
 from spec.proof.obligations import Theory
 from spec.proof.received import received_obligations
@@ -101,7 +100,8 @@ def test_the_report_has_each_case(capsys):
     )
     core, of_figure_2 = reported(capsys)["core"], f"{VOTE}, by figure_2.step"
     assert [each["name"] for each in core["cases"]] == ["the initial state", VOTE, of_figure_2]
-    assert (core["features"], len(core["received"])) == ([], 2 * len([*received_obligations()]))
+    lemmas = [*received_obligations(), *client_obligations(with_changes=False)]
+    assert (core["features"], len(core["received"])) == ([], 2 * len(lemmas))
     assert "raft_ref.election.is_up_to_date" in core["functions"]
 
 

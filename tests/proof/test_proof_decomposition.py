@@ -1,7 +1,5 @@
 """The substeps of a step fit together: what is compared here, and not proved by solvers."""
 
-from __future__ import annotations
-
 from dataclasses import fields, replace
 from itertools import pairwise, product
 

@@ -1,8 +1,6 @@
 """The proof's actions update evidence as a monitor does
 (`spec.observation.evidence.updated_evidence`)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import fields, replace
 from functools import cache

@@ -1,7 +1,5 @@
 """A failed proof explains itself, and claims no more than is known."""
 
-from __future__ import annotations
-
 import json
 import re
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The extended proof goes through, assumes nothing that is not proved, and says what it covers."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import fields, replace
 from functools import cache

@@ -1,7 +1,5 @@
 """The guards of the extended proof are equivalent to their rules, and its facts on quorums hold."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from functools import cache

@@ -4,8 +4,6 @@ Without one, a run satisfies all other hypotheses of its actions, and breaks a p
 can exist: some invariant does not survive that run.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

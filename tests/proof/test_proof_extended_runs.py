@@ -1,8 +1,6 @@
 """Along runs of the core, the hypotheses and invariants of the extended proof hold, and its state
 is that of the servers and their monitors. So no obligation follows from a contradiction."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from functools import cache

@@ -1,7 +1,5 @@
 """The large cases for `spec.proof.extended`. `test_proof` proves all its obligations."""
 
-from __future__ import annotations
-
 from functools import cache
 
 import pytest

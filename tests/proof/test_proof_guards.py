@@ -1,7 +1,5 @@
 """Guards are equivalent to rules: they allow the same steps."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import fields, replace
 from itertools import product

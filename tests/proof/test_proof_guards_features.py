@@ -1,7 +1,5 @@
 """Guards are equivalent to rules on steps with snapshots and reads, too."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from itertools import product

@@ -1,7 +1,5 @@
 """The large cases of `tests.proof.test_proof_guards`."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from itertools import product
 

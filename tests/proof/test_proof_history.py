@@ -1,8 +1,6 @@
 """Along random runs with snapshots and reads, the proof's actions remember what a monitor does: the
 evidence, and the history of LinearizableReads."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from functools import cache

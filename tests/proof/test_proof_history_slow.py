@@ -1,7 +1,5 @@
 """The large cases of `tests.proof.test_proof_history`."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.proof.test_proof_history import disagreement

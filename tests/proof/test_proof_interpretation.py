@@ -1,7 +1,5 @@
 """The symbols of the proof have the sorts and the values that their documentation states."""
 
-from __future__ import annotations
-
 from dataclasses import fields, replace
 from typing import Any
 

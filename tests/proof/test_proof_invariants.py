@@ -3,8 +3,6 @@
 A solver would tell that, too, but only after its timeouts, and only if the proof needs it.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from spec.proof.invariants import INVARIANTS

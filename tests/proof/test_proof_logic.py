@@ -1,7 +1,5 @@
 """Formulas keep their meaning when they are simplified, and when they are written for solvers."""
 
-from __future__ import annotations
-
 import operator
 from collections.abc import Callable
 from itertools import product

@@ -1,7 +1,5 @@
 """Users' modules that a prover could misread are never proved, and odd but safe ones are."""
 
-from __future__ import annotations
-
 import ast
 import py_compile
 import sys

@@ -4,8 +4,6 @@ Without any of them, some obligation is *lost*: no solver proves it, and a finit
 its hypotheses hold, and its goal does not.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """The large cases of `tests.proof.test_proof_needed`."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

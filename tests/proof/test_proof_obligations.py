@@ -1,7 +1,5 @@
 """Obligations assume nothing that is not proved, and only ``unsat`` is a proof."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from graphlib import TopologicalSorter

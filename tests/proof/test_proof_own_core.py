@@ -1,7 +1,5 @@
 """``raft-ref prove core`` on a user's step function: its events, and the lines that are named."""
 
-from __future__ import annotations
-
 import pytest
 
 from model_check.locating import core_evidence

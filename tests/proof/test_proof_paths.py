@@ -1,7 +1,5 @@
 """The witnesses of paths, their vectors, and the comparison of the interpreter with Python."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """The formulas that are proved are equivalent to the properties of `spec.properties`."""
 
-from __future__ import annotations
-
 import random
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping

@@ -1,7 +1,5 @@
 """Code with other quorums than majorities is proved if they meet, and refuted if they do not."""
 
-from __future__ import annotations
-
 import random
 from dataclasses import replace
 from itertools import product

@@ -1,7 +1,5 @@
 """Guards are equivalent to rules on random steps."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import replace
 from functools import cache

@@ -1,7 +1,5 @@
 """The large cases of `tests.proof.test_proof_random`."""
 
-from __future__ import annotations
-
 import pytest
 
 from spec.proof.guards import GUARDS

@@ -1,7 +1,5 @@
 """The proof of the core with leases and follower reads, in cases that take a moment."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

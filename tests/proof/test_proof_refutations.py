@@ -1,7 +1,5 @@
 """A failed proof gives a run also for an edit of the types, a backlog, or a slip in a file."""
 
-from __future__ import annotations
-
 from itertools import combinations, product
 from types import SimpleNamespace as Fake
 

@@ -1,7 +1,5 @@
 """The results of solvers, and counterexamples to induction, are reported as they were found."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """The hypotheses of the proof do not contradict each other: all of them hold in one execution."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from functools import cache

@@ -1,7 +1,5 @@
 """The large cases of `tests.proof.test_proof`."""
 
-from __future__ import annotations
-
 import pytest
 
 from model_check.cli.main import run

@@ -1,7 +1,5 @@
 """What solvers are asked, in which order, and how simple the formulas are that they get."""
 
-from __future__ import annotations
-
 import sys
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace

@@ -3,8 +3,6 @@
 The solver is limited by its own count of work, not by time, so the load of the machine has no say.
 """
 
-from __future__ import annotations
-
 from functools import cache
 from itertools import product
 

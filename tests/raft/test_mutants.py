@@ -1,7 +1,5 @@
 """The checker finds every bug of the catalogue, and reports none in the controls."""
 
-from __future__ import annotations
-
 import inspect
 import json
 import re

@@ -1,7 +1,5 @@
 """The bugs of membership changes: their tests for pytest, and the fix of 2015."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

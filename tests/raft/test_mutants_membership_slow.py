@@ -1,7 +1,5 @@
 """The large cases of `tests.raft.test_mutants_membership`."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -3,8 +3,6 @@
 The searches are declared in ``tests/support/pairs.toml``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import asdict
 from itertools import combinations, product

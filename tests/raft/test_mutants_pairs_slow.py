@@ -1,7 +1,5 @@
 """The large cases of `tests.raft.test_mutants_pairs`."""
 
-from __future__ import annotations
-
 import json
 import shlex
 from dataclasses import replace

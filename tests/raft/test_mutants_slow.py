@@ -1,7 +1,5 @@
 """The large cases of `tests.raft.test_mutants`."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import partial
 

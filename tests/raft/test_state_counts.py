@@ -1,7 +1,5 @@
 """The sizes of small searches of the core that drop the messages which can have no effect."""
 
-from __future__ import annotations
-
 import pytest
 
 from model_check.raft.bounds import Bounds

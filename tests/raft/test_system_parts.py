@@ -1,7 +1,5 @@
 """The stored runs, the verdicts on mutants, and the least and most that each setting accepts."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import combinations, permutations, product
 from types import SimpleNamespace

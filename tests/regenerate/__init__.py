@@ -6,11 +6,10 @@ with the text that they should have, and writes nothing. To add one, list it in 
 
 from collections.abc import Collection, Iterable, Iterator
 from pathlib import Path
-from typing import TypeAlias
 
 import click
 
-Files: TypeAlias = Iterator[tuple[Path, str]]
+type Files = Iterator[tuple[Path, str]]
 
 
 def require_known(names: Iterable[str], known: Collection[str]) -> None:

@@ -1,7 +1,5 @@
 """The command ``python -m tests.regenerate``."""
 
-from __future__ import annotations
-
 import inspect
 import os
 import sys

@@ -7,8 +7,6 @@ builds the implementation as ``docs/findings/NAME.md`` says, and plays on it the
 replays a schedule with ``--library``, that is the default.
 """
 
-from __future__ import annotations
-
 import re
 import subprocess
 from dataclasses import replace

@@ -5,8 +5,6 @@ the others as they are. Without an id, it searches for those that are missing or
 For a mutant with a fix, it also writes the run of the core, from `EXCHANGES`.
 """
 
-from __future__ import annotations
-
 import json
 import sys
 from collections.abc import Iterator, Mapping

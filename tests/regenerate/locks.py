@@ -3,8 +3,6 @@
 It explores only the scopes that no other lock implies; see `tests.support.locks`.
 """
 
-from __future__ import annotations
-
 import sys
 
 from model_check.rules.deviations import explore_deviations, scopes_for

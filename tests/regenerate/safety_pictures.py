@@ -3,8 +3,6 @@
 Each picture has its own background, so it can be read on a page of either colour.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace

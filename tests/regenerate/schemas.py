@@ -4,8 +4,6 @@
 become descriptions.
 """
 
-from __future__ import annotations
-
 import ast
 import inspect
 import json

@@ -3,8 +3,6 @@
 `raft-ref check` names these bounds for each milestone that its own bounds did not reach.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from itertools import product

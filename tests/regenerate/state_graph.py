@@ -3,8 +3,6 @@
 ``python -m tests.regenerate state-graph`` writes the picture anew.
 """
 
-from __future__ import annotations
-
 import doctest
 from collections.abc import Iterator
 from statistics import mean

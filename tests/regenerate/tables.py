@@ -4,14 +4,11 @@ A page asks for one with the lines ``<!-- generated: NAME -->`` and ``<!-- end -
 ``python -m tests.regenerate tables`` writes the table between them.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from itertools import chain
-from typing import TypeAlias
 
 import click
 
@@ -34,7 +31,7 @@ from tests.regenerate import Files
 from tests.support.markdown import DOCS
 from tests.support.recorded_searches import SEARCHES
 
-Rows: TypeAlias = Iterator[Sequence[object]]
+type Rows = Iterator[Sequence[object]]
 """The headings of a table, and then its rows."""
 
 GENERATED = re.compile(r"^(<!-- generated: (.+?) -->\n).*?^(<!-- end -->)$", re.M | re.DOTALL)

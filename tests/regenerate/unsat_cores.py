@@ -11,8 +11,6 @@ Among all hypotheses, solvers may get lost. Then write the few that the proof ne
 and run this again.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterable, Mapping
 from itertools import product

@@ -1,7 +1,5 @@
 """The variants of membership changes, ``rules membership``, and ``check --without``."""
 
-from __future__ import annotations
-
 from functools import cache
 
 import pytest

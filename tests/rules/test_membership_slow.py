@@ -1,7 +1,5 @@
 """The large cases of `tests.rules.test_membership`."""
 
-from __future__ import annotations
-
 import pytest
 
 from model_check.raft.most_general import most_general_steps

@@ -3,8 +3,6 @@
 Nothing here is incremental, and no code is shared with `spec`.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from itertools import combinations, pairwise
 

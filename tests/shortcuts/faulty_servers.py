@@ -1,7 +1,5 @@
 """Servers with arbitrary logs, terms and commit indexes, whose disks differ from their memory."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from random import Random
 

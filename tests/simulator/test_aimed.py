@@ -1,7 +1,5 @@
 """The prefixes of the aimed search reach their sizes, and its trials report no correct Raft."""
 
-from __future__ import annotations
-
 from itertools import count
 from random import Random
 

@@ -1,7 +1,5 @@
 """Episodes in which a disk pauses, and the messages that only other implementations send."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from random import Random
 

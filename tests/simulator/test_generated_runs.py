@@ -3,8 +3,6 @@
 A run that reaches none of them finds no bug, and nothing else would show that.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import get_args
 

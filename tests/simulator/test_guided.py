@@ -1,7 +1,5 @@
 """Guided runs: they are runs of the kernel's systems, find bugs, and are shortened."""
 
-from __future__ import annotations
-
 import sys
 from contextlib import closing
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Guided runs on the toy adapters."""
 
-from __future__ import annotations
-
 from contextlib import closing
 
 import pytest

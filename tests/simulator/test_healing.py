@@ -1,7 +1,5 @@
 """The healing phase: what it demands, what it excuses, and how its findings are replayed."""
 
-from __future__ import annotations
-
 import json
 import re
 import runpy

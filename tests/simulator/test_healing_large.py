@@ -1,7 +1,5 @@
 """Healing a large cluster: slow servers have all the time they use, and a stall shows soon."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import islice
 

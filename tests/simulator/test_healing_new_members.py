@@ -1,7 +1,5 @@
 """The healing phase of a library whose snapshot does not name a new member."""
 
-from __future__ import annotations
-
 import pytest
 
 from model_check.simulator.healing import exemptions

@@ -1,8 +1,6 @@
 """No action of a shortened finding can be left out. The judge is the replay of saved schedules,
 which shares no code with shortening."""
 
-from __future__ import annotations
-
 from contextlib import closing
 from dataclasses import replace
 

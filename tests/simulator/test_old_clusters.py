@@ -1,7 +1,5 @@
 """Runs that begin with high terms and indexes, on the core and behind an adapter."""
 
-from __future__ import annotations
-
 from contextlib import closing
 from dataclasses import replace
 from random import Random

@@ -4,8 +4,6 @@ Each search has its own code to choose events. One that forgets a kind reports n
 misses bugs. So each runs here on servers with all features, and its events are collected.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import closing, contextmanager
 from functools import cache

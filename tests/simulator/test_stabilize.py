@@ -1,7 +1,5 @@
 """The loop of `model_check.simulator.stabilize`, and the links and observers of its run."""
 
-from __future__ import annotations
-
 from random import Random
 
 import pytest

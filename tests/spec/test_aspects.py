@@ -1,7 +1,5 @@
 """A monitor skips the rules that a step does not concern. No such step may break them."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

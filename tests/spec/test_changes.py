@@ -1,7 +1,5 @@
 """A monitor skips the properties that a step does not affect. No such step may matter to them."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

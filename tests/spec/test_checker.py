@@ -1,7 +1,5 @@
 """Checking steps with messages that cannot be read, several steps at once, and deviations."""
 
-from __future__ import annotations
-
 import pickle
 from dataclasses import replace
 

@@ -1,8 +1,6 @@
 """What PREVOTE-QUORUM and CONTACT-VOTE exempted in 0.1.0 stays tolerated, unless the profile is
 strict."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Deviations in a file: read, locked, and judged by exploration."""
 
-from __future__ import annotations
-
 import sys
 import tomllib
 from itertools import product

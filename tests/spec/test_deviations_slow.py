@@ -1,7 +1,5 @@
 """The large cases of `tests.spec.test_deviations`."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from pathlib import Path

@@ -1,10 +1,8 @@
 """Every diagnosis is one line of plain text, in which the expected and the observed value
 differ."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
-from typing import Any, TypeAlias
+from typing import Any
 
 import pytest
 from hypothesis import given, settings
@@ -176,7 +174,7 @@ def test_a_malformed_message_is_explained_by_its_field(message: Message) -> None
         assert error.allowed != error.found
 
 
-Shown: TypeAlias = tuple[Callable[..., str], st.SearchStrategy[tuple[Any, ...]]]
+type Shown = tuple[Callable[..., str], st.SearchStrategy[tuple[Any, ...]]]
 SHOWN: list[Shown] = [
     (describe.servers_text, st.tuples(st.frozensets(SERVERS))),
     (describe.entry_text, st.tuples(st.none() | ENTRIES)),

@@ -1,7 +1,5 @@
 """The large cases of `tests.spec.test_diagnoses`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

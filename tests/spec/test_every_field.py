@@ -4,8 +4,6 @@ To add a field of an extension, give it a default and ``metadata=EXTENSION``, an
 tests. A durable field also needs a place in the live cluster's storage.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import fields
 from typing import Any
@@ -60,7 +58,7 @@ from spec.observation.extensions.timers import TimerEvidence
 from spec.proof.step import SymbolicServer
 from spec.property_forms import Renaming, Step
 from spec.renaming import rename
-from tests.support.consumers import STATE, TLA, camel_case, names
+from tests.support.consumers import STATE, TLA, camel_case, names, written_type
 from tests.support.every_kind import (
     COMMANDS,
     EVENTS,
@@ -156,7 +154,7 @@ def test_what_holds_a_server_or_a_command_is_renamed_and_nothing_else(kind: type
         for field in (each for each in fields(kind) if getattr(sample, each.name) is not None):
             is_renamed = getattr(renamed, field.name) != getattr(sample, field.name)
             words = (*SERVERS, *COMMANDS, *NESTED)
-            assert is_renamed == any(word in str(field.type) for word in words), field.name
+            assert is_renamed == any(it in written_type(kind, field.name) for it in words), field
 
 
 EVIDENCE_OF_ALL = Evidence(
@@ -203,7 +201,7 @@ def test_all_evidence_that_names_servers_is_renamed() -> None:
     for field in fields(Evidence):
         is_renamed = getattr(renamed, field.name) != getattr(EVIDENCE_OF_ALL, field.name)
         words = *SERVERS, "UnknownMessage", "ReadEvidence", "BegunRead", "Log", "PersistentState"
-        assert is_renamed == any(word in str(field.type) for word in words)
+        assert is_renamed == any(word in written_type(Evidence, field.name) for word in words)
 
 
 def test_evidence_is_kept_by_name() -> None:

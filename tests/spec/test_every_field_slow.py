@@ -1,7 +1,5 @@
 """The large cases of `tests.spec.test_every_field`."""
 
-from __future__ import annotations
-
 from dataclasses import fields, replace
 
 import pytest

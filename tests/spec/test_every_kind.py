@@ -9,8 +9,6 @@ these tests. Encodings and symmetry follow from the fields' annotations. Adapter
 the new kind with ``raft.``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, fields, replace
 from typing import Any

@@ -1,7 +1,5 @@
 """After any step, each variable of the evidence has the value that a second definition gives it."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import product
 from operator import attrgetter

@@ -1,7 +1,5 @@
 """No rule and no property accuses the core when several extensions are on."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """The large cases of `tests.spec.test_extensions_together`."""
 
-from __future__ import annotations
-
 from random import Random
 
 import pytest

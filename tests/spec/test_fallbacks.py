@@ -1,7 +1,5 @@
 """Built-in deviations: what each tolerates, which go together, and how a check chooses them."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,8 +1,6 @@
 """The rules of pre-vote, stickiness, check-quorum and transfer: what breaks each, and what is odd
 but legal. The monitor collects the evidence itself, from short histories of server 1."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from random import Random
 

@@ -1,7 +1,5 @@
 """The rules on reads at followers: what breaks them, and what is odd but legal."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,8 +1,6 @@
 """Commits that come late or with a compaction, and rounds that are ignored: each safe step beside
 the nearest forbidden one."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

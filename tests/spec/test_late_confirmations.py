@@ -1,7 +1,5 @@
 """Reads that are confirmed as they began, and leaders that are learnt from rejections."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

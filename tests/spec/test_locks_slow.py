@@ -4,8 +4,6 @@ In each scope, only the widest profiles are explored to the end, since their run
 the others. See `tests.support.locks`.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 import pytest

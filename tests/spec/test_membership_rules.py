@@ -1,7 +1,5 @@
 """The rules of membership, on short histories of server 1. At first, servers 1 to 3 vote."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

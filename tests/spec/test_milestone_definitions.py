@@ -1,7 +1,5 @@
 """Each milestone is reached by exactly the steps that a second definition of it accepts."""
 
-from __future__ import annotations
-
 import pytest
 
 from spec import milestones

@@ -4,8 +4,6 @@ A property is reported to hold vacuously if its milestones were not reached. A m
 reached too easily would hide that.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from raft_ref import (

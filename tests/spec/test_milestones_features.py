@@ -3,8 +3,6 @@
 Those of Figure 2 are in `tests.spec.test_milestones`.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from raft_ref import (

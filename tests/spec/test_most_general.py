@@ -1,7 +1,5 @@
 """The most general server does everything that the rules allow, and nothing else."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from dataclasses import asdict, replace

@@ -3,8 +3,6 @@
 A choice that is missing makes a search hold for too few runs, which its verdict does not show.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

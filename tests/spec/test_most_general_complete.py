@@ -3,8 +3,6 @@
 The exceptions are the simplifications in the docstring of `spec.most_general.server`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from functools import cache

@@ -1,7 +1,5 @@
 """Comparisons of logs and of evidence, against their definitions."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import product
 

@@ -1,7 +1,5 @@
 """Profiles and changing members: each is used only with the variant that it was explored with."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,8 +1,6 @@
 """Each property detects every way of violating it, explains it, and reports nothing else."""
 
-from __future__ import annotations
-
-from collections.abc import Sequence
+from collections.abc import Hashable, Sequence
 from dataclasses import replace
 
 import pytest
@@ -37,7 +35,7 @@ from spec.properties import (
     StateMachineSafety,
     VoteOncePerTerm,
 )
-from spec.property_forms import F, H, HistoryProperty, Property, Step
+from spec.property_forms import HistoryProperty, Property, Step
 
 LEADER = Leader(IndexMap(((2, 1),)), IndexMap(((2, 0),)))
 X1, Y1, X2, Y2 = Entry(1, "x"), Entry(1, "y"), Entry(2, "x"), Entry(2, "y")
@@ -65,7 +63,9 @@ def step(
     return Step(node, before, event, after, outputs)
 
 
-def history(item: HistoryProperty[NodeState, Event, Output, F, H], *steps: RaftStep) -> str | None:
+def history[F: Hashable, H: Hashable](
+    item: HistoryProperty[NodeState, Event, Output, F, H], *steps: RaftStep
+) -> str | None:
     memory = item.initial()
     for one in steps:
         fact = item.fact(one)

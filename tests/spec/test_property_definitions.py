@@ -3,8 +3,6 @@
 The second definitions keep the whole run, and search it; the properties keep as little as they can.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from functools import cache, reduce

@@ -1,7 +1,5 @@
 """Exactly half of the servers are no majority, in any rule that counts servers."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from typing import NamedTuple

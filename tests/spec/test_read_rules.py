@@ -1,8 +1,6 @@
 """The rules and the property of reads, and the clock assumption: what breaks each, and what is odd
 but legal."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import reduce
 

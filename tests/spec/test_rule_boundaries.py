@@ -1,7 +1,5 @@
 """Similar steps on both sides of a rule: those that it allows, and those that it forbids."""
 
-from __future__ import annotations
-
 import pytest
 
 from raft_ref import (

@@ -3,8 +3,6 @@
 The rules that the proof assumes have their second definition there (``test_proof_random.py``).
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """Each rule forbids what it states, and nothing that Raft does."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from itertools import combinations

@@ -1,7 +1,5 @@
 """The most general server does exactly what the rules allow, and shows which rules are needed."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from functools import cache

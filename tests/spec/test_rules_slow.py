@@ -1,7 +1,5 @@
 """The large cases of `tests.spec.test_rules`."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

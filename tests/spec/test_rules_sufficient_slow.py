@@ -1,7 +1,5 @@
 """The rules are enough: the most general server keeps every property."""
 
-from __future__ import annotations
-
 import pytest
 
 from model_check.kernel.explore import Budget

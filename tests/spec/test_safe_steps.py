@@ -1,7 +1,5 @@
 """Safe steps of real libraries, which the rules allow, each beside the nearest forbidden one."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

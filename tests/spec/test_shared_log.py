@@ -1,7 +1,5 @@
 """Logs that share what they have in common are logs like any other."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import cache
 

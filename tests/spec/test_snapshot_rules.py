@@ -1,8 +1,6 @@
 """The rules and properties of snapshots, on short histories of server 1. The single steps that
 break each rule are in `tests.support.observed_steps`."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import reduce
 

@@ -1,7 +1,5 @@
 """TLC explores `spec/tla/raft.tla`, and finds as many states as our explorers do."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import partial
 from importlib.resources import files

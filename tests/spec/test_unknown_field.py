@@ -1,7 +1,5 @@
 """A field that nobody knows is kept where a value is copied, and refused where it is written."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The stateful tests, as a user runs them on a step function and on an adapter."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 import sys

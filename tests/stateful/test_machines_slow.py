@@ -1,7 +1,5 @@
 """The large cases of `tests.stateful.test_machines`."""
 
-from __future__ import annotations
-
 import pytest
 
 from model_check import step_machine

@@ -1,7 +1,5 @@
 """Long random runs of whole clusters of the core, by the machine that `step_machine` gives."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from hypothesis import settings

@@ -1,7 +1,5 @@
 """The large cases of `tests.stateful.test_random_clusters`."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given, settings
 from hypothesis.stateful import run_state_machine_as_test

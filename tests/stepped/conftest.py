@@ -1,7 +1,5 @@
 """All but the slow tests here run within `small_oracle`. Two fixtures undo a part of it."""
 
-from __future__ import annotations
-
 from contextlib import nullcontext
 
 import pytest

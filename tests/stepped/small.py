@@ -1,7 +1,5 @@
 """Settings that keep the tests of the oracle small. The slow tests run without any of it."""
 
-from __future__ import annotations
-
 from contextlib import contextmanager
 
 import pytest

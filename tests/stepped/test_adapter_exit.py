@@ -1,7 +1,5 @@
 """An adapter ends by the end of its input, so that its own coverage tool can write its data."""
 
-from __future__ import annotations
-
 import pytest
 
 from model_check.stepped.protocol import process

@@ -1,7 +1,5 @@
 """Reads at followers behind an adapter, with the protocol's kinds of messages and with others."""
 
-from __future__ import annotations
-
 import sys
 
 import pytest

@@ -1,7 +1,5 @@
 """How the protocol grows: adapters may provide more than raft-ref knows, or less."""
 
-from __future__ import annotations
-
 import json
 import sys
 from pathlib import Path

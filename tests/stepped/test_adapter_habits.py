@@ -1,7 +1,5 @@
 """A thread that applies, servers that shut down, and ids that are never used again."""
 
-from __future__ import annotations
-
 from contextlib import closing
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Runs of entries, ranges of reads and the request ``repeat``."""
 
-from __future__ import annotations
-
 from contextlib import closing
 
 import pytest

@@ -1,7 +1,5 @@
 """Membership changes behind adapters."""
 
-from __future__ import annotations
-
 import sys
 from contextlib import closing
 from dataclasses import replace

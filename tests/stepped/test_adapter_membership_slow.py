@@ -1,7 +1,5 @@
 """The large cases of `tests.stepped.test_adapter_membership`."""
 
-from __future__ import annotations
-
 from contextlib import closing
 
 import pytest

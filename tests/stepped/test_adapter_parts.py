@@ -1,7 +1,5 @@
 """The pipes of an adapter's process, its identity, its files, and the advice on its shortfalls."""
 
-from __future__ import annotations
-
 import pickle
 from collections import Counter
 from contextlib import closing

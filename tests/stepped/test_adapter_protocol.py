@@ -1,7 +1,5 @@
 """The adapter protocol: valid lines are decoded, all others are rejected with a reason."""
 
-from __future__ import annotations
-
 import json
 import sys
 from contextlib import closing

@@ -1,7 +1,5 @@
 """Snapshots, reads and leases behind adapters."""
 
-from __future__ import annotations
-
 import json
 import sys
 from dataclasses import replace

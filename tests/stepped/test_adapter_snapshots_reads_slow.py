@@ -1,7 +1,5 @@
 """The large cases of `tests.stepped.test_adapter_snapshots_reads`."""
 
-from __future__ import annotations
-
 import pytest
 
 from model_check.raft.bounds import Bounds

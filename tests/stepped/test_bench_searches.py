@@ -1,7 +1,5 @@
 """`raft-ref bench conform LIBRARY`: its bugs, its clock and its statistics."""
 
-from __future__ import annotations
-
 import json
 from contextlib import closing, contextmanager
 from types import SimpleNamespace

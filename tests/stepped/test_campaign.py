@@ -1,7 +1,5 @@
 """Campaigns on implementations: the core, a toy with bugs, adapters that misbehave."""
 
-from __future__ import annotations
-
 import json
 import os
 import sys

@@ -1,7 +1,5 @@
 """The large cases of `tests.stepped.test_campaign`."""
 
-from __future__ import annotations
-
 from itertools import pairwise
 
 import pytest

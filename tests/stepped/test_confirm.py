@@ -1,7 +1,5 @@
 """However a finding was reached, it counts only if a new process repeats each of its steps."""
 
-from __future__ import annotations
-
 from contextlib import closing
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """A run is confirmed as it happened, and with no change to any of its steps."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from itertools import product

@@ -1,7 +1,5 @@
 """From a potential violation to a confirmed finding: what each stage does, and what it reports."""
 
-from __future__ import annotations
-
 from contextlib import closing
 from dataclasses import replace
 from itertools import product

@@ -3,8 +3,6 @@
 Real implementations are tested in `test_peers.py`.
 """
 
-from __future__ import annotations
-
 import json
 import sys
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Messages to addresses outside the cluster are checked, but not delivered."""
 
-from __future__ import annotations
-
 import sys
 
 import pytest

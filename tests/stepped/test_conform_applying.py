@@ -1,7 +1,5 @@
 """Rules on the entries that servers apply, and on the leaders that they name to clients."""
 
-from __future__ import annotations
-
 import json
 import sys
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """The large cases of `tests.stepped.test_conform_applying`."""
 
-from __future__ import annotations
-
 import json
 import sys
 

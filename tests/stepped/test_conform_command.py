@@ -1,7 +1,5 @@
 """The command ``raft-ref conform``: its output, exit codes and files."""
 
-from __future__ import annotations
-
 import json
 import os
 import runpy

@@ -1,7 +1,5 @@
 """Adapters that report an asynchronous disk: the core conforms, and each misuse of it violates."""
 
-from __future__ import annotations
-
 from contextlib import closing
 from dataclasses import replace
 from pathlib import Path

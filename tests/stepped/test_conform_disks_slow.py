@@ -1,7 +1,5 @@
 """The large cases of `tests.stepped.test_conform_disks`."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.stepped import test_conform_disks as small

@@ -1,7 +1,5 @@
 """Checking the rules on explored implementations: the core, and a toy with bugs."""
 
-from __future__ import annotations
-
 import json
 import sys
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The large cases of `tests.stepped.test_conform`."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

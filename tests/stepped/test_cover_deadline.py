@@ -1,7 +1,5 @@
 """The search for covering runs obeys a deadline in each of its phases."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

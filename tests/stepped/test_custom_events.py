@@ -1,7 +1,5 @@
 """An adapter's own events and promises: searched, shortened, saved, replayed and shown."""
 
-from __future__ import annotations
-
 import json
 import pickle
 from contextlib import closing

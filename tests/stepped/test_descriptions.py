@@ -1,7 +1,5 @@
 """Different values have different descriptions, and a change names the fields that it touches."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import combinations, product
 from operator import ne
@@ -103,4 +101,4 @@ def test_a_belief_is_described_by_all_its_fields_and_a_change_by_those_that_diff
     assert_tells_apart(changes.get, beliefs)
     assert changes[first] == "no change"
     for each in others:
-        assert changes[each].count(", ") + 1 == sum(map(ne, first, each))
+        assert changes[each].count(", ") + 1 == sum(map(ne, first, each, strict=False))

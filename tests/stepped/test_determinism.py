@@ -1,7 +1,5 @@
 """Nondeterminism ends a check with the differing step and a saved run. Other faults do not."""
 
-from __future__ import annotations
-
 import json
 import sys
 from concurrent.futures import Executor, Future

@@ -1,7 +1,5 @@
 """Disks that fail or are damaged: faulty servers are found, and odd but legal servers pass."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

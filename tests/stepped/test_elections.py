@@ -1,7 +1,5 @@
 """Pre-vote, stickiness, check-quorum and transfer, behind adapters and in traces."""
 
-from __future__ import annotations
-
 import json
 import re
 import sys

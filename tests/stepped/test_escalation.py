@@ -1,7 +1,5 @@
 """Escalation: from a broken rule to a run that also violates a property."""
 
-from __future__ import annotations
-
 from types import SimpleNamespace as Fake
 
 import pytest

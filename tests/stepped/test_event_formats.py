@@ -1,7 +1,5 @@
 """Each event in each format, in both directions. The types are generated, so mypy cannot tell."""
 
-from __future__ import annotations
-
 import json
 import os
 import pickle
@@ -119,7 +117,7 @@ def test_a_schedule_refuses_a_wrong_argument(action: dict[str, object], complain
 
 NEW_TIMER = {
     "events.py": {
-        "BasicEvent: TypeAlias": "@dataclass(frozen=True)\nclass Idle: ...\nBasicEvent: TypeAlias",
+        "BasicEvent = ": "@dataclass(frozen=True)\nclass Idle: ...\nBasicEvent = ",
         "    | QuorumCheck\n": "    | QuorumCheck | Idle\n",
     },
     "event_kinds.py": {

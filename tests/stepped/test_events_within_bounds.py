@@ -1,7 +1,5 @@
 """Bounds allow exactly the events and steps that they describe, at the core and learnt servers."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from functools import cache

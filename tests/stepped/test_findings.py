@@ -1,7 +1,5 @@
 """Findings about an implementation: their witness, their diagnosis, and their confirmation."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """Adapters with arbitrary replies neither crash the checker nor conform."""
 
-from __future__ import annotations
-
 import sys
 
 import pytest

@@ -1,7 +1,5 @@
 """The large cases of `tests.stepped.test_garbage`."""
 
-from __future__ import annotations
-
 from unittest.mock import patch
 
 import pytest

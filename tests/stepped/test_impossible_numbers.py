@@ -1,7 +1,5 @@
 """An impossible number in a reply of the right shape is a finding, and no fault of the adapter."""
 
-from __future__ import annotations
-
 import json
 from contextlib import closing
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The large case of `tests.stepped.test_impossible_numbers`."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.stepped import test_impossible_numbers as small

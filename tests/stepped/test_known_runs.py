@@ -1,7 +1,5 @@
 """The stored runs of bugs show nothing on a correct implementation whose indexes differ."""
 
-from __future__ import annotations
-
 from contextlib import closing
 
 import pytest

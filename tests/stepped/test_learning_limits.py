@@ -1,7 +1,5 @@
 """The learner shares its work, saves it, and frees what it has opened, whatever goes wrong."""
 
-from __future__ import annotations
-
 import json
 import sqlite3
 from contextlib import closing, nullcontext

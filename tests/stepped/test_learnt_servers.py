@@ -1,7 +1,5 @@
 """Servers whose steps are learnt: the events that bounds allow, their timers, and the learner."""
 
-from __future__ import annotations
-
 import sqlite3
 import sys
 from collections.abc import Iterator, Sequence

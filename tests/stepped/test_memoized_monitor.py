@@ -1,7 +1,5 @@
 """The memoized monitor gives the verdicts of the plain one."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """A check claims no rule and no property that its runs could not have broken."""
 
-from __future__ import annotations
-
 from contextlib import closing
 from dataclasses import replace
 

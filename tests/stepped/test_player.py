@@ -1,7 +1,5 @@
 """The actions that a player takes on an implementation for a run of the core."""
 
-from __future__ import annotations
-
 from contextlib import closing
 from dataclasses import replace
 

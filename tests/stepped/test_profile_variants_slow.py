@@ -1,7 +1,5 @@
 """The large cases of `tests.spec.test_profile_variants`."""
 
-from __future__ import annotations
-
 import pytest
 
 from model_check.cli.main import run

@@ -1,7 +1,5 @@
 """Servers that recall their steps take the same runs as those that take each anew."""
 
-from __future__ import annotations
-
 from contextlib import closing
 
 import pytest

@@ -1,7 +1,5 @@
 """``conform explore --reduce`` loses no step and no bug, whichever of its guesses are wrong."""
 
-from __future__ import annotations
-
 import sys
 
 import pytest

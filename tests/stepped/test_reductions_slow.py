@@ -1,7 +1,5 @@
 """``conform explore --reduce`` against the full search, and through Figure 8."""
 
-from __future__ import annotations
-
 import pytest
 
 from model_check.cli.main import run

@@ -1,7 +1,5 @@
 """Schedules as text: read, played, and written."""
 
-from __future__ import annotations
-
 import json
 import sys
 from dataclasses import replace

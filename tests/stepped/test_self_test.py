@@ -1,7 +1,5 @@
 """The self-test names each mistake of an adapter, and never blames it for a bug of its Raft."""
 
-from __future__ import annotations
-
 import json
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Settings that are drawn for each run, shortened, saved and printed."""
 
-from __future__ import annotations
-
 import json
 import pickle
 from contextlib import closing

@@ -1,7 +1,5 @@
 """The controls of `model_check.raft.mutants.shortcuts` behind an adapter, and unsafe neighbours."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """The verdicts of small explorations and self-tests of adapters, and the numbers of states."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

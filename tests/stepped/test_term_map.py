@@ -1,7 +1,5 @@
 """Runs of the core on an implementation whose elections skip terms."""
 
-from __future__ import annotations
-
 from model_check.stepped.play.terms import TermMap
 from raft_ref import RequestVoteReply
 from tests.stepped.test_player import request_vote

@@ -1,7 +1,5 @@
 """An exploration says when the state of a server grows without bound, and which field does."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

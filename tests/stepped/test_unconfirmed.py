@@ -1,7 +1,5 @@
 """A finding that there is no time to confirm does not count, but is reported and saved."""
 
-from __future__ import annotations
-
 import json
 import sys
 from pathlib import Path

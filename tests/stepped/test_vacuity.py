@@ -1,7 +1,5 @@
 """A campaign that could not have found anything is inconclusive, and says why."""
 
-from __future__ import annotations
-
 import json
 import re
 import subprocess

@@ -1,7 +1,5 @@
 """The vector suite: its contents, and its check."""
 
-from __future__ import annotations
-
 import json
 import re
 import shutil
@@ -463,20 +461,20 @@ ANYTHING = st.sampled_from([*ROLES, {"type": "Restart"}, [1, 1], [2, 1], 2**53 -
     name=st.sampled_from(["step.json", "trace.json"]),
     way=st.sampled_from(SOMEWHERE),
     value=ANYTHING,
-    data=st.data(),
+    number=st.integers(0, 10_000),
 )
 @settings(max_examples=50)
 def test_a_random_value_anywhere_is_reported_or_harmless(
-    name: str, way: tuple[str | int, ...], value: object, data: st.DataObject, suite: Suite
+    name: str, way: tuple[str | int, ...], value: object, number: int, suite: Suite
 ) -> None:
     file = suite.files[name]
     cases: list[vectors.Case] = [*file.cases]
-    case = data.draw(st.sampled_from(cases))
+    case = cases[number % len(cases)]
     whole: dict[str, Any] = {"file": vectors.data_of(msgspec.structs.replace(file, cases=[case]))}
     try:
         put("file", *way, value=value)(whole)
         changed = vectors.parse_file(json.dumps(whole["file"]).encode())
-    except (KeyError, IndexError, TypeError, AdapterProtocolError):
+    except KeyError, IndexError, TypeError, AdapterProtocolError:
         return  # the case has no such place, or the value is refused there
     problems = list(wrong_cases(Written({name: changed}, {})))
     assert all(problem.file == name for problem in problems)

@@ -1,7 +1,5 @@
 """Vector suites with snapshots, reads, leases and membership changes."""
 
-from __future__ import annotations
-
 import pytest
 
 from model_check.raft.bounds import Bounds, Effective

@@ -1,7 +1,5 @@
 """The large cases of `tests.stepped.test_vectors_features`."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The files of a tiny vector suite: their layout, their runs, and the list of their problems."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path

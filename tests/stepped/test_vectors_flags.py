@@ -1,7 +1,5 @@
 """The flags and counts of a suite are what running each bug on each case gives."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 import pytest

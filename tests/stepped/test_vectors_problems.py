@@ -1,7 +1,5 @@
 """Each smallest corruption of a suite is reported with its place, and nothing else is."""
 
-from __future__ import annotations
-
 import cProfile
 import json
 import sys

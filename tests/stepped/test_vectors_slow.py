@@ -1,7 +1,5 @@
 """The large cases of `tests.stepped.test_vectors`."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import os

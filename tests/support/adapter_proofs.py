@@ -1,7 +1,5 @@
 """Proves an adapter for one size, without the search for a run, in a process of its own."""
 
-from __future__ import annotations
-
 import linecache
 import multiprocessing
 

@@ -1,7 +1,5 @@
 """Random histories of a counter or a set, and a brute-force judge for small ones."""
 
-from __future__ import annotations
-
 from model_check.linearizability.check import SearchBudget
 from model_check.linearizability.stores.check import OrderedLines, RefutedLines, check_lines
 

@@ -1,7 +1,5 @@
 """Functions of the core with bugs that need a high term or index: ``--mutant THIS_FILE:NAME``."""
 
-from __future__ import annotations
-
 import struct
 from dataclasses import replace
 

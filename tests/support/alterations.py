@@ -1,13 +1,11 @@
 """Traces in which one field of one line is altered, and why Raft may allow them."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
-from typing import Any, TypeAlias
+from typing import Any
 
-Path: TypeAlias = tuple[str, ...]
+type Path = tuple[str, ...]
 
 NATIVE: dict[Path, str] = {
     ("state", "current_term"): "number",

@@ -1,7 +1,5 @@
 """Commands with their default answers. Other tests get the verbose text; see ``conftest.py``."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from pathlib import Path

@@ -4,16 +4,13 @@ Each function takes the lines of a trace of the core, without the first, and giv
 server with threads would have written.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from typing import TypeAlias
 
 from tests.support.trace_lines import Json
 
-Lines: TypeAlias = Sequence[Json]
-Change: TypeAlias = Callable[[Lines, random.Random], Iterator[Json]]
+type Lines = Sequence[Json]
+Change = Callable[[Lines, random.Random], Iterator[Json]]
 
 REACH = 12
 """The most lines by which a line is late."""

@@ -1,7 +1,5 @@
 """Arbitrary steps as a monitor observes them, with arbitrary evidence before them."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import fields, replace
 from functools import cache

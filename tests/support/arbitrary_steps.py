@@ -1,7 +1,5 @@
 """Steps of server 1 over very few values, so that every boundary is met. Few are legal."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import cache
 from random import Random

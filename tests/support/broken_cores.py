@@ -1,8 +1,6 @@
 """The core with a rule of Raft broken, as if someone had edited it: mutants of the catalogue, and a
 core that fails."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable
 

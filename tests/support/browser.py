@@ -1,7 +1,5 @@
 """Renders a page in a browser without network."""
 
-from __future__ import annotations
-
 import re
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """The traces of the known bugs: of the shortest run of each that violates a property."""
 
-from __future__ import annotations
-
 from functools import cache
 
 from model_check.kernel.counterexample import replay

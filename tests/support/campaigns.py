@@ -1,7 +1,5 @@
 """Adapters and small campaigns of played runs."""
 
-from __future__ import annotations
-
 import json
 import sys
 

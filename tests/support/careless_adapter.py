@@ -3,8 +3,6 @@
 ``--option lacks=METHOD`` leaves out a method, too.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import random

@@ -6,8 +6,6 @@ A bug counts if a run within the bounds shows it: its kept run, or one that a sh
 with the same timeouts, requests and restarts. Other runs may show further bugs.
 """
 
-from __future__ import annotations
-
 import sys
 from dataclasses import replace
 from typing import cast

@@ -1,7 +1,5 @@
 """Copies of the toy Raft with changes in its source."""
 
-from __future__ import annotations
-
 from tests.support.paths import PEERS
 
 _REPLIES = '        self.send(m["from"], "done", match=confirmed, ok=True)\n'

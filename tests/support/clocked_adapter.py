@@ -5,8 +5,6 @@ Its arguments are habits: ``resets-on-term``, ``ignores-errors``, ``eager``, ``s
 the disk from failing. ``stopped-timer`` and ``panics`` are bugs.
 """
 
-from __future__ import annotations
-
 import json
 import sys
 

@@ -4,11 +4,9 @@ Servers are numbered from 1. Their messages stay in ``in_transit`` until the sce
 once or more often, or loses them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from dataclasses import replace
-from typing import Any, TypeAlias, TypeVar
+from typing import Any
 
 from raft_ref import (
     Appended,
@@ -46,8 +44,7 @@ from raft_ref import (
     step,
 )
 
-Outputs: TypeAlias = tuple[Output, ...]
-M = TypeVar("M", bound=Message)
+type Outputs = tuple[Output, ...]
 
 
 def entries_of(*terms: Term, after: int = 0) -> tuple[Entry, ...]:
@@ -166,7 +163,7 @@ class Cluster:
 
     # --- the network -----------------------------------------------------------------------
 
-    def take(
+    def take[M: Message](
         self, kind: type[M], *, source: NodeId | None = None, to: NodeId | None = None
     ) -> list[M]:
         """Remove and return messages in transit: they are lost, or the test delivers them later."""

@@ -13,8 +13,6 @@ is bounded, every PING is answered, and every log line is JSON.
 Exit codes: 0 all checks hold, 1 one is violated.
 """
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import json

@@ -1,7 +1,5 @@
 """Servers and drivers with one bug each. Tests check that each bug is found."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any, NamedTuple

@@ -5,8 +5,6 @@ peers never send such a mixture, so Raft's properties need not hold. But the ser
 handle each frame, and never raise an error.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from random import Random

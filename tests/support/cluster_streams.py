@@ -1,7 +1,5 @@
 """Hostile input for the ports for clients and for servers."""
 
-from __future__ import annotations
-
 from random import Random
 
 from raft_ref.cluster.io.handshake import Connecting

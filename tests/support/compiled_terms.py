@@ -4,8 +4,6 @@ The source is made of the terms alone, as solvers get them, and knows nothing of
 was interpreted. A term without binders or variables is computed at once, and all others on demand.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections import Counter, defaultdict
 from functools import cache

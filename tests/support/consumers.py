@@ -4,15 +4,14 @@ Each consumer says of a kind and its samples what it does not handle, as ``Kind`
 an exception is a refusal, and says it of the kind.
 """
 
-from __future__ import annotations
-
 import json
 import re
+from annotationlib import Format, get_annotations
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import fields, replace
 from functools import cache
 from itertools import product
-from typing import Any, TypeAlias
+from typing import Any
 
 import msgspec
 import pytest
@@ -67,8 +66,8 @@ from tests.support.malformed_messages import _faults
 from tests.support.paths import ROOT
 from tests.support.trace_writer import recorded
 
-Samples: TypeAlias = tuple[Any, ...]
-Consumer: TypeAlias = Callable[[type, Samples], Iterable[str]]
+type Samples = tuple[Any, ...]
+type Consumer = Callable[[type, Samples], Iterable[str]]
 
 _SPECIFICATION = (ROOT / "spec" / "tla" / "raft.tla").read_text()
 TLA = re.sub(r"\\\*.*|\(\*[\s\S]*?\*\)", "", _SPECIFICATION)
@@ -193,6 +192,12 @@ def drawing(kind: type, samples: Samples) -> list[str]:
     return untold(brief, kind, samples)
 
 
+def written_type(kind: type, name: str) -> str:
+    """The annotation of a field, as it stands in the source."""
+    owners = (get_annotations(each, format=Format.STRING) for each in kind.__mro__)
+    return next(each[name] for each in owners if name in each)
+
+
 def renaming(kind: type, samples: Samples) -> list[str]:
     """Only servers and commands are renamed."""
     wrong = []
@@ -203,7 +208,9 @@ def renaming(kind: type, samples: Samples) -> list[str]:
             wrong.append(kind.__name__)
         for field, name in zip(fields(kind), named(kind), strict=True):
             is_renamed = getattr(renamed, field.name) != getattr(sample, field.name)
-            has_names = any(word in str(field.type) for word in (*SERVERS, *COMMANDS))
+            has_names = any(
+                word in written_type(kind, field.name) for word in (*SERVERS, *COMMANDS)
+            )
             wrong += [name] if is_renamed != has_names else []
     return wrong
 

@@ -1,7 +1,5 @@
 """The requests that each process of an adapter gets. The processes are those of `in_process`."""
 
-from __future__ import annotations
-
 import json
 import sys
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Subjects of the prover of the core, and the results of single cases."""
 
-from __future__ import annotations
-
 import json
 
 from jsonschema import Draft202012Validator

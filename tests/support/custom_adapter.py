@@ -4,8 +4,6 @@ Without bugs it is correct, but odd: a leader campaigns, steps down unasked, app
 sends nothing while it fetches entries.
 """
 
-from __future__ import annotations
-
 import json
 import sys
 

@@ -1,7 +1,5 @@
 """A sample of each kind of file, ways to damage it, and the command that reads it."""
 
-from __future__ import annotations
-
 import contextlib
 import gzip
 import io

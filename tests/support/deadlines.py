@@ -1,7 +1,5 @@
 """Deadlines that come when a test says so."""
 
-from __future__ import annotations
-
 import signal
 import sys
 from collections.abc import Callable, Iterator

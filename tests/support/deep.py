@@ -1,7 +1,5 @@
 """``conform --depth deep`` on a library whose known bugs are fixed."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from unittest.mock import patch
 

@@ -1,7 +1,5 @@
 """By deviation: a step that it tolerates, and its nearest neighbour that must stay a violation."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from raft_ref import (

@@ -1,7 +1,5 @@
 """What a readable diagnosis of a broken rule looks like."""
 
-from __future__ import annotations
-
 import re
 
 REPR = re.compile(r"None|<|\w\(|\w=|frozenset|expected at (most|least) no")

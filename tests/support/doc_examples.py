@@ -1,7 +1,5 @@
 """The manual's examples: how to find them, run them, and compare their output with the page."""
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

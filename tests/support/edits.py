@@ -4,8 +4,6 @@
 A library is named as for ``--library``: ``NAME`` or ``NAME@VERSION``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from pathlib import Path
 

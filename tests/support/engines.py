@@ -1,8 +1,6 @@
 """Explores a system with both explorers, and compares what must be equal in their reports."""
 
-from __future__ import annotations
-
-from collections.abc import Callable
+from collections.abc import Callable, Hashable
 from dataclasses import replace
 from typing import NamedTuple, cast
 from unittest.mock import patch
@@ -17,10 +15,8 @@ from model_check.kernel.engine.runs import deliveries_first
 from model_check.kernel.engine.search import EngineOptions
 from model_check.kernel.explore import UNLIMITED, Budget, Exploration, explore
 from model_check.kernel.interning import InternedSystem
-from model_check.kernel.network import Q
-from model_check.kernel.node import M
 from model_check.kernel.system import State, System
-from spec.property_forms import E, H, O, Property, Renaming, S
+from spec.property_forms import Property, Renaming
 
 
 class Summary(NamedTuple):
@@ -35,7 +31,7 @@ class Summary(NamedTuple):
     actions: int
 
 
-def summary(found: Exploration[E, M]) -> Summary:
+def summary[E: Hashable, M: Hashable](found: Exploration[E, M]) -> Summary:
     return Summary(
         found.verdict,
         found.states,
@@ -52,7 +48,9 @@ def named(properties: tuple[Property, ...]) -> str:
     return ", ".join(item.name for item in properties) or "no properties"
 
 
-def by_reference(system: System[S, E, O, M, Q, H], budget: Budget = UNLIMITED) -> Exploration[E, M]:
+def by_reference[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hashable, H: Hashable](
+    system: System[S, E, O, M, Q, H], budget: Budget = UNLIMITED
+) -> Exploration[E, M]:
     interned = InternedSystem(system)
     found = explore(interned, budget)
     translated = cast("Exploration[E, M]", found)
@@ -60,20 +58,29 @@ def by_reference(system: System[S, E, O, M, Q, H], budget: Budget = UNLIMITED) -
     return replace(translated, actions=actions, core_calls=interned.core_calls)
 
 
-def first_shortest_run(system: System[S, E, O, M, Q, H]) -> list[Action[E, M]]:
+def first_shortest_run[
+    S: Hashable,
+    E: Hashable,
+    O: Hashable,
+    M: Hashable,
+    Q: Hashable,
+    H: Hashable,
+](system: System[S, E, O, M, Q, H]) -> list[Action[E, M]]:
     """The reference explorer's run up to the violating step, if it tries deliveries first."""
     successors = system.successors
     with patch.object(system, "successors", lambda at: iter(deliveries_first(successors(at)))):
         return explore(system).actions[:-1]
 
 
-def compiled(
+def compiled[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hashable, H: Hashable](
     system: System[S, E, O, M, Q, H], *, workers: int = 1, symmetry: bool | None = None
 ) -> Exploration[E, M]:
     return explorer.explore(system, UNLIMITED, EngineOptions(workers=workers, symmetry=symmetry))
 
 
-def assert_replays(system: System[S, E, O, M, Q, H], found: Exploration[E, M]) -> None:
+def assert_replays[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hashable, H: Hashable](
+    system: System[S, E, O, M, Q, H], found: Exploration[E, M]
+) -> None:
     """Replayed on the system itself, the run leads to the violation that was found."""
     replayed = replay(system, found.actions)
     assert replayed.not_enabled is None
@@ -81,7 +88,9 @@ def assert_replays(system: System[S, E, O, M, Q, H], found: Exploration[E, M]) -
     assert replayed.violation == found.violation
 
 
-def all_states(system: System[S, E, O, M, Q, H]) -> set[State[S, Q, H]]:
+def all_states[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hashable, H: Hashable](
+    system: System[S, E, O, M, Q, H],
+) -> set[State[S, Q, H]]:
     """All reachable states of a system, whose properties must hold."""
     states = {system.initial()}
     found = explore(system, record=lambda before, action, after: states.add(after))
@@ -89,7 +98,9 @@ def all_states(system: System[S, E, O, M, Q, H]) -> set[State[S, Q, H]]:
     return states
 
 
-def orbits(system: System[S, E, O, M, Q, H]) -> int:
+def orbits[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hashable, H: Hashable](
+    system: System[S, E, O, M, Q, H],
+) -> int:
     """The number of orbits, counted naively."""
     left, count = all_states(system), 0
     while left:
@@ -99,7 +110,7 @@ def orbits(system: System[S, E, O, M, Q, H]) -> int:
     return count
 
 
-def renamed(
+def renamed[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hashable, H: Hashable](
     system: System[S, E, O, M, Q, H], state: State[S, Q, H], names: Renaming
 ) -> State[S, Q, H]:
     """The image of a global state under a renaming."""
@@ -117,7 +128,7 @@ def renamed(
     )
 
 
-def both_agree(
+def both_agree[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hashable, H: Hashable](
     system: System[S, E, O, M, Q, H], *, symmetry: bool | None = None
 ) -> Exploration[E, M]:
     """The result of the compiled explorer, which must agree with the reference explorer."""
@@ -131,7 +142,9 @@ def both_agree(
     return found
 
 
-def both_refuse(system: Callable[[], System[S, E, O, M, Q, H]], complaint: str) -> None:
+def both_refuse[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hashable, H: Hashable](
+    system: Callable[[], System[S, E, O, M, Q, H]], complaint: str
+) -> None:
     """Every explorer refuses the system with this message."""
     for found in (explore, by_reference, compiled):
         with pytest.raises(ContractError, match=complaint):

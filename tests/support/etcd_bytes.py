@@ -1,7 +1,5 @@
 """Writes the bytes that etcd's members send."""
 
-from __future__ import annotations
-
 import json
 
 TYPES = {"MsgProp": 2, "MsgApp": 3, "MsgAppResp": 4, "MsgVote": 5, "MsgVoteResp": 6, "MsgSnap": 7}
@@ -24,7 +22,7 @@ def protobuf(fields: dict[int, int | bytes | list]) -> bytes:
             return varint(number << 3) + varint(value)
         return varint(number << 3 | 2) + varint(len(value)) + value
 
-    return b"".join(map(encoded, fields, fields.values()))
+    return b"".join(map(encoded, fields, fields.values(), strict=True))
 
 
 def message(kind: str, **fields: int | bytes | list) -> bytes:

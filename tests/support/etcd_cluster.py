@@ -3,8 +3,6 @@
 Members get the flags that the command prints, and the command is told of no kill.
 """
 
-from __future__ import annotations
-
 import base64
 import http.client
 import json

@@ -1,7 +1,5 @@
 """What is done to a real cluster of etcd: faults that lose nothing, and one that loses writes."""
 
-from __future__ import annotations
-
 import time
 from random import Random
 

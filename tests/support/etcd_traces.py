@@ -1,11 +1,9 @@
 """Traces of random runs of the core in the format of etcd's Raft, built with ``with_tla``."""
 
-from __future__ import annotations
-
 import gzip
 import json
 from collections.abc import Iterable, Iterator
-from typing import Any, TypeAlias
+from typing import Any
 
 from raft_ref import (
     AppendEntries,
@@ -30,8 +28,8 @@ from spec.property_forms import Step
 from tests.support.paths import TRACES
 from tests.support.recorded_runs import random_run
 
-Json: TypeAlias = dict[str, Any]
-CoreStep: TypeAlias = Step[NodeState, Event, Output]
+Json = dict[str, Any]
+type CoreStep = Step[NodeState, Event, Output]
 
 NAMES: dict[type[Message], str] = {
     RequestVote: "RequestVoteRequest",

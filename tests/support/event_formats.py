@@ -4,8 +4,6 @@
 have no field.
 """
 
-from __future__ import annotations
-
 import json
 import sys
 from collections.abc import Callable, Mapping

@@ -4,12 +4,10 @@ What is added to the core is added here, too: a kind without a sample, and a fie
 another value, fail by name.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import fields, replace
-from typing import Any, TypeAlias, assert_never, get_args
+from typing import Any, assert_never, get_args
 
 from raft_ref import (
     Appended,
@@ -177,7 +175,7 @@ COMMANDS = ("Payload", "Command", "Entry")
 NESTED = ("Log", "PersistentState", "Role", "Message")
 """Words in the annotation of a field that holds servers, commands or, perhaps, either."""
 
-Reasons: TypeAlias = Mapping[str, str]
+type Reasons = Mapping[str, str]
 """By kind and field, ``Kind.field``: why a consumer leaves it out."""
 
 

@@ -1,7 +1,5 @@
 """Examples of Hypothesis that several tests share: drawing takes far longer than checking."""
 
-from __future__ import annotations
-
 from functools import cache
 from itertools import cycle
 

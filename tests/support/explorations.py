@@ -1,7 +1,5 @@
 """Small explorations of adapters by ``conform explore``."""
 
-from __future__ import annotations
-
 import json
 import sys
 from pathlib import Path

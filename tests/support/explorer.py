@@ -1,7 +1,5 @@
 """The explorer in tests: in this process, as a command, and in a browser."""
 
-from __future__ import annotations
-
 import signal
 import subprocess
 import sys

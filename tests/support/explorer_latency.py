@@ -5,8 +5,6 @@ is timed in Chromium until the new page is laid out. URL is that of the explorer
 by default, ``raft-ref explore`` is started.
 """
 
-from __future__ import annotations
-
 import sys
 from contextlib import nullcontext
 from statistics import median

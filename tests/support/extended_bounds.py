@@ -1,7 +1,5 @@
 """All steps of server 1 within small bounds, for each rule on disks and members."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from itertools import combinations_with_replacement, product
 

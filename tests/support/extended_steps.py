@@ -1,7 +1,5 @@
 """Steps at random of a server with configurations and a disk, and runs of the core at random."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from itertools import pairwise

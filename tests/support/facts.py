@@ -4,11 +4,9 @@ All values are small numbers, also servers, majorities, entries and messages. A 
 is true. Everything that no fact names is 0 or false. A later fact replaces an earlier one.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from functools import partial
-from typing import TypeAlias, get_args
+from typing import get_args
 
 from spec.proof import vocabulary
 from spec.proof.logic.evaluation import compiled
@@ -17,7 +15,7 @@ from spec.proof.logic.formulas import Expr, Sort, subexpressions
 NUMBERS = range(4)
 """The values of each sort, for quantifiers."""
 
-Example: TypeAlias = tuple[str, str]
+type Example = tuple[str, str]
 """Facts that a formula forbids, and further facts with which it holds again."""
 
 

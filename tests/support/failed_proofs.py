@@ -1,7 +1,5 @@
 """Plants a bug in tinyraft, and searches for its run as if a proof had failed."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The toy Raft on a disk that fails. ``does=A,B`` chooses how it reacts; by default, it stops."""
 
-from __future__ import annotations
-
 import json
 import sys
 

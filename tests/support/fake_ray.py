@@ -4,8 +4,6 @@ As on a cluster, values are pickled and arrays arrive read-only. Calls are run a
 `tests/integration/ray` and `.ci/slow ray` use the real one.
 """
 
-from __future__ import annotations
-
 import pickle
 import sys
 from importlib.machinery import ModuleSpec

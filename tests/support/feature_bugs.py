@@ -1,8 +1,6 @@
 """An adapter for the core with the features of elections. ``--option breaks=RULE`` breaks a rule of
 one, and ``--option lacks=EVENT`` withholds an event."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from raft_ref import (

@@ -1,7 +1,5 @@
 """The ways in which editors, loggers and container runtimes write the same lines."""
 
-from __future__ import annotations
-
 import bz2
 import gzip
 import io

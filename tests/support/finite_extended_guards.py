@@ -4,8 +4,6 @@ A guard looks at one output, one write and one message that leaves: a step obeys
 holds for each choice of these.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from itertools import product

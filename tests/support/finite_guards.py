@@ -4,8 +4,6 @@
 obeys a rule if its guard holds for each output.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 

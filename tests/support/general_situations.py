@@ -1,7 +1,5 @@
 """Situations of the most general server, and all values of a scope, found without its shortcuts."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Runs that are in given states, without the moves that would lead there."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from model_check.raft.bounds import Bounds

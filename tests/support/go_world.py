@@ -1,7 +1,5 @@
 """Builds the world of the kit for goroutines, and variants of the example for it."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """Small steps, and the comparison of a guard of the proof with its rule on them."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from itertools import islice, product

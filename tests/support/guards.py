@@ -1,7 +1,5 @@
 """The guards of the proof, in a form that can be compared with their rules."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import cache
 

@@ -1,7 +1,5 @@
 """Copies of hashicorp/raft 1.7.3 with known bugs fixed, or with bugs planted."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Scripted runs after which a cluster must heal, and the bugs that keep it from healing."""
 
-from __future__ import annotations
-
 from contextlib import closing
 
 from model_check.simulator.run import Run, RunMove

@@ -1,11 +1,8 @@
 """Histories for tests: written by hand, generated at random, and checked by brute force."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import permutations
-from typing import TypeAlias
 
 from hypothesis import strategies as st
 
@@ -20,8 +17,8 @@ from model_check.linearizability.models import (
     Set,
 )
 
-KeyValueOperation: TypeAlias = ClientOperation[KeyValueAction, KeyValueResult]
-KeyValueHistory: TypeAlias = Sequence[KeyValueOperation]
+type KeyValueOperation = ClientOperation[KeyValueAction, KeyValueResult]
+type KeyValueHistory = Sequence[KeyValueOperation]
 
 STORE = KeyValueStore()
 

@@ -5,8 +5,6 @@ is, with globals of its own, and every request and reply is encoded and decoded 
 process and its pipes are missing.
 """
 
-from __future__ import annotations
-
 import builtins
 import sys
 import threading

@@ -1,7 +1,5 @@
 """Interrupts a command at its first report of progress."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 

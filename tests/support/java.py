@@ -1,7 +1,5 @@
 """Compiles and runs Java programs against the build of a shipped library."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 from pathlib import Path

@@ -3,8 +3,6 @@
 A library is named as for ``--library``: ``NAME`` or ``NAME@VERSION``.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -1,7 +1,5 @@
 """The tests that each shipped adapter must pass with its real toolchain."""
 
-from __future__ import annotations
-
 import re
 import tomllib
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Sets up projects whose Raft is a Linux program, and makes their runs as a check would."""
 
-from __future__ import annotations
-
 import json
 import platform
 import re

@@ -5,8 +5,6 @@ all its deviations that can apply there, and promises no more. Then each of its 
 other profile, and need not be explored again.
 """
 
-from __future__ import annotations
-
 import tomllib
 from collections.abc import Mapping
 from functools import cache

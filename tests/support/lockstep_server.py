@@ -38,7 +38,7 @@ class LockstepClock:
     def _lock(self, slot, mode):
         try:
             fcntl.lockf(self._file, mode | fcntl.LOCK_NB, 1, slot)
-        except (BlockingIOError, PermissionError):
+        except BlockingIOError, PermissionError:
             return False
         return True
 

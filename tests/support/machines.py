@@ -1,7 +1,5 @@
 """Running the stateful tests of `model_check.step_machine` and `model_check.adapter_machine`."""
 
-from __future__ import annotations
-
 import sys
 from collections import Counter
 from dataclasses import fields, replace

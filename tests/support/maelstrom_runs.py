@@ -1,7 +1,5 @@
 """Runs of `StoreNode` in this process and in virtual time, in the dialects of other authors."""
 
-from __future__ import annotations
-
 import heapq
 from contextlib import nullcontext
 from itertools import count

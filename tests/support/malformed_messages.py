@@ -4,10 +4,8 @@ They test that a step function refuses such a message, as `raft_ref.step` does. 
 well-formed message (`steps`) with one field replaced.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
-from typing import Any, TypeAlias, assert_never
+from typing import Any, assert_never
 
 from hypothesis import strategies as st
 
@@ -33,7 +31,7 @@ from raft_ref import (
     TimeoutNow,
 )
 
-_Fault: TypeAlias = dict[str, st.SearchStrategy[Any]]
+type _Fault = dict[str, st.SearchStrategy[Any]]
 """By field: the values that are wrong."""
 
 _NEGATIVE = st.integers(max_value=-1)

@@ -1,7 +1,5 @@
 """The names and the marked lines of the step functions in `tests.support.odd_cores`."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from tests.support import odd_cores

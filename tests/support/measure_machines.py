@@ -8,8 +8,6 @@ quarter of the catalogue's bugs, chosen by a hash of their ids: tune the rules o
 of a mutant chooses that one.
 """
 
-from __future__ import annotations
-
 import hashlib
 import sys
 import time

@@ -8,8 +8,6 @@
 ``--option mistake=`` makes the adapter report something wrongly.
 """
 
-from __future__ import annotations
-
 from raft_ref import Entry, Event, Log, Members, NodeState, PersistentState
 from raft_ref.adapter import Json, serve
 from tests.peers.reference.adapter import ReferenceServer

@@ -3,8 +3,6 @@
 Its servers count their election timeouts as terms, and do nothing else.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import signal

@@ -1,7 +1,5 @@
 """``raft-ref record etcd`` in this process, between mock members whose bytes a test chooses."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import AsyncIterator, Callable

@@ -1,7 +1,5 @@
 """Steps of a server as a judge sees them, and for each rule one that breaks it."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from raft_ref import (

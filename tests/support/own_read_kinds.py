@@ -1,7 +1,5 @@
 """The adapter of the core, with kinds of its own for the messages of reads at followers."""
 
-from __future__ import annotations
-
 import sys
 
 from model_check.stepped.protocol.core import CoreHost

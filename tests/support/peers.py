@@ -1,7 +1,5 @@
 """Building the real implementations of ``tests/peers``, and checking them."""
 
-from __future__ import annotations
-
 import subprocess
 from collections import Counter
 from collections.abc import Callable

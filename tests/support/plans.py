@@ -1,7 +1,5 @@
 """Subjects and small plans for the tests of `model_check.plan`."""
 
-from __future__ import annotations
-
 import json
 import pickle
 from concurrent.futures import Executor, Future

@@ -1,7 +1,5 @@
 """Plants a bug in the project in the current directory, and checks the project briefly."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The subjects of the prover that have membership changes and disks."""
 
-from __future__ import annotations
-
 from model_check.proof.core.scope import CHANGE_FEATURES, PROVED_FEATURES
 from model_check.proof.core.subject import ProofSubject
 from tests.support.rewrites import Rewrite

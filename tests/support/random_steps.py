@@ -1,7 +1,5 @@
 """Steps of a server at random, of any kind: most break some rule, and many obey each."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from random import Random

@@ -1,18 +1,16 @@
 """Random small systems, whose whole behaviour is a pseudo-random function of a seed."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Hashable, Iterable, Iterator
 from dataclasses import dataclass, field, replace
 from hashlib import blake2b
-from typing import TypeAlias, cast
+from typing import cast
 
 from hypothesis import strategies as st
 
 from model_check.kernel.monitor import Memory, PropertyMonitor
 from model_check.kernel.network import Fifo, Network, Once, Replayable
-from model_check.kernel.node import Node, Outcome, T
+from model_check.kernel.node import Node, Outcome
 from model_check.kernel.system import System
 from spec.property_forms import (
     AtMost,
@@ -28,9 +26,9 @@ from spec.property_forms import (
     StepProperty,
 )
 
-Level: TypeAlias = int
+type Level = int
 """The local state of a node."""
-Label: TypeAlias = int
+type Label = int
 """The outputs of a step, for properties to look at."""
 
 
@@ -61,11 +59,11 @@ class Letter:
     kind: int
 
 
-LetterEvent: TypeAlias = int | Letter
+type LetterEvent = int | Letter
 """The number of an event of the environment, or a letter that arrives."""
-LetterStep: TypeAlias = Step[Level, LetterEvent, Label]
-LetterNetwork: TypeAlias = Network[Letter, Hashable]
-LetterSystem: TypeAlias = System[Level, LetterEvent, Label, Letter, Hashable, Memory]
+type LetterStep = Step[Level, LetterEvent, Label]
+type LetterNetwork = Network[Letter, Hashable]
+type LetterSystem = System[Level, LetterEvent, Label, Letter, Hashable, Memory]
 
 NETWORKS: dict[str, LetterNetwork] = {
     name: cast(LetterNetwork, network)
@@ -194,7 +192,7 @@ class SymmetricNodes(RandomNodes):
     def renamings(self) -> Iterable[Renaming]:
         return Renaming.all_of(self.nodes)
 
-    def rename(self, value: T, renaming: Renaming) -> T:
+    def rename[T](self, value: T, renaming: Renaming) -> T:
         if not isinstance(value, Letter):
             return value
         source, destination = renaming.node(value.source), renaming.node(value.destination)
@@ -220,7 +218,7 @@ class RetiringNodes(SymmetricNodes):
 class MisrenamedNodes(SymmetricNodes):
     """Symmetric nodes that rename some values wrongly."""
 
-    def rename(self, value: T, renaming: Renaming) -> T:
+    def rename[T](self, value: T, renaming: Renaming) -> T:
         question = repr(value), renaming.nodes
         if not self.dice.says(15, "lie", question):
             return SymmetricNodes.rename(self, value, renaming)

@@ -1,7 +1,5 @@
 """States and messages of a leader that answers reads."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from raft_ref import AppendEntries, AppendEntriesReply, HeartbeatTimeout, ReadReady, ReadRequest

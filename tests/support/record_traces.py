@@ -6,8 +6,6 @@ writes ``tests/traces/NAME.ndjson``: the trace of a random walk of the servers b
 It conforms, or breaks a rule that a finding in ``docs/findings/`` describes.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterable, Iterator
 from pathlib import Path

@@ -3,8 +3,6 @@
 That checker shares no code with the product: it has its own meaning of each operation.
 """
 
-from __future__ import annotations
-
 import json
 import random
 from functools import cache

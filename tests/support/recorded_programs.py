@@ -1,7 +1,5 @@
 """A stand-in for a Go program under steering: for each seed, it repeats a given run."""
 
-from __future__ import annotations
-
 import json
 import shlex
 import shutil

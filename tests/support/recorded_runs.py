@@ -1,7 +1,5 @@
 """Random runs of clusters of the core, and their traces."""
 
-from __future__ import annotations
-
 import random
 from collections import deque
 from collections.abc import Collection, Iterable, Iterator

@@ -1,7 +1,5 @@
 """Searches whose results are recorded: slow tests repeat them, and the documentation lists some."""
 
-from __future__ import annotations
-
 import tomllib
 from collections.abc import Mapping, Sequence
 from pathlib import Path

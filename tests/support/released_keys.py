@@ -4,8 +4,6 @@ The tests of the rules and of wires break each rule in each of its ways. `only_r
 each of these tests also fail if its finding has a key that ``released_keys.toml`` does not list.
 """
 
-from __future__ import annotations
-
 import tomllib
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -2,8 +2,6 @@
 exploration reaches. Each is in a file of its own, under the name of the function that it replaces.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from textwrap import dedent
 from typing import NamedTuple

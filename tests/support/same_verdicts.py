@@ -1,17 +1,14 @@
 """Compares each reduction with the full state space."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Hashable, Iterable
 from dataclasses import dataclass, replace
 from random import Random
 from typing import cast
 
 from model_check.kernel.explore import Exploration
-from model_check.kernel.network import Fifo, Once, Q, Replayable
-from model_check.kernel.node import M, Node, Outcome
+from model_check.kernel.network import Fifo, Once, Replayable
+from model_check.kernel.node import Node, Outcome
 from model_check.kernel.system import System
-from spec.property_forms import E, H, O, S
 from tests.support.engines import assert_replays
 from tests.support.random_systems import (
     FORMS,
@@ -62,7 +59,7 @@ def world(seed: int) -> LetterSystem:
 
 
 @dataclass(frozen=True)
-class SendingOnly(Node[S, E, O, M]):
+class SendingOnly[S: Hashable, E: Hashable, O: Hashable, M: Hashable](Node[S, E, O, M]):
     """Nodes whose messages only reach the network if they are among ``carried``."""
 
     inner: Node[S, E, O, M]
@@ -94,9 +91,14 @@ class SendingOnly(Node[S, E, O, M]):
         return self.inner.is_restart(event)
 
 
-def assert_same_verdict(
-    system: System[S, E, O, M, Q, H], full: Exploration[E, M], found: Exploration[E, M]
-) -> None:
+def assert_same_verdict[
+    S: Hashable,
+    E: Hashable,
+    O: Hashable,
+    M: Hashable,
+    Q: Hashable,
+    H: Hashable,
+](system: System[S, E, O, M, Q, H], full: Exploration[E, M], found: Exploration[E, M]) -> None:
     """A counterexample must be a run of ``system``, and the symbolic explorer must be exact."""
     assert found.verdict == full.verdict
     if found.violation is not None:

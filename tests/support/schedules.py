@@ -1,7 +1,5 @@
 """Playing the text of a schedule."""
 
-from __future__ import annotations
-
 from model_check.conform.replay import scheduled_setup
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup

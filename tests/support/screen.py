@@ -1,7 +1,5 @@
 """A terminal: a program run in one, and what is to be read on it in the end."""
 
-from __future__ import annotations
-
 import fcntl
 import os
 import pty

@@ -1,7 +1,5 @@
 """The random runs of ``conform play``, taken on the core."""
 
-from __future__ import annotations
-
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.system import RaftAction

@@ -1,7 +1,5 @@
 """Situations of one server for property tests, and what makes a state consistent."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 from dataclasses import replace
 

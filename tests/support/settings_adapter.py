@@ -5,8 +5,6 @@
 With ``mutant=ID``, all settings have that bug.
 """
 
-from __future__ import annotations
-
 import json
 import sys
 

@@ -1,7 +1,5 @@
 """The servers on which tests of the simulator run: the core, and the toy behind its adapter."""
 
-from __future__ import annotations
-
 from model_check.plan.features import ALL_FEATURES
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup

@@ -4,24 +4,18 @@ The slow parts use the smaller size, except ``samples`` and ``soundness_full``. 
 figures are those of the full size, which the environment variable ``RAFT_REF_FULL_SIZE=1`` chooses.
 """
 
-from __future__ import annotations
-
 import os
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Iterator
 from itertools import product
 from math import prod
-from typing import TypeVar
 
 import pytest
-
-_CaseT = TypeVar("_CaseT")
-_SizeT = TypeVar("_SizeT")
 
 IS_FULL_SIZE = os.environ.get("RAFT_REF_FULL_SIZE", "") not in ("", "0")
 
 
-def sized(usual: _SizeT, *, full: _SizeT) -> _SizeT:
+def sized[SizeT](usual: SizeT, *, full: SizeT) -> SizeT:
     """Return the size that this run of the tests uses."""
     return full if IS_FULL_SIZE else usual
 
@@ -30,14 +24,14 @@ SEEDS = range(sized(1, full=5))
 """The seeds with which a test repeats a whole check."""
 
 
-def sampled(cases: Iterable[_CaseT], every: int) -> list[_CaseT]:
+def sampled[CaseT](cases: Iterable[CaseT], every: int) -> list[CaseT]:
     """Return one in ``every`` of the cases, or all of them at full size."""
     return [*cases][:: sized(every, full=1)]
 
 
-def one_for_each(cases: Iterable[_CaseT], key: Callable[[_CaseT], Hashable]) -> list[_CaseT]:
+def one_for_each[CaseT](cases: Iterable[CaseT], key: Callable[[CaseT], Hashable]) -> list[CaseT]:
     """Return the first case for each value of ``key``, or all cases at full size."""
-    first: dict[Hashable, _CaseT] = {}
+    first: dict[Hashable, CaseT] = {}
     return [case for case in cases if first.setdefault(key(case), case) is case or IS_FULL_SIZE]
 
 

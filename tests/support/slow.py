@@ -1,7 +1,5 @@
 """How to recognise a slow test. `tests.support.tiers` says when it runs."""
 
-from __future__ import annotations
-
 import pytest
 
 SLOW_FILES = "test_*_slow.py"

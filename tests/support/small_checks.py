@@ -1,7 +1,5 @@
 """Fixtures that shorten the parts of a check that a test is not about."""
 
-from __future__ import annotations
-
 from functools import cache
 
 import pytest

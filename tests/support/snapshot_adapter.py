@@ -8,8 +8,6 @@
 ``--option lazy=true`` adds transfers, and sends nothing for them or for reads until a heartbeat.
 """
 
-from __future__ import annotations
-
 import json
 
 from raft_ref import Event, HeartbeatTimeout, Leader, ReadRequest, TransferRequest

@@ -1,7 +1,5 @@
 """Traces of random runs with features, as loggers of several kinds would write them."""
 
-from __future__ import annotations
-
 import json
 import random
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Traces from which random lines and fields are left out."""
 
-from __future__ import annotations
-
 import json
 import random
 from collections.abc import Iterable, Iterator

@@ -1,7 +1,5 @@
 """The comparison of the prover's interpreter with Python, on the cases that are proved."""
 
-from __future__ import annotations
-
 import ast
 import sys
 from collections import Counter, defaultdict

@@ -1,7 +1,5 @@
 """A step as plain numbers and dictionaries, for definitions that share no code with `spec`."""
 
-from __future__ import annotations
-
 from functools import cache, cached_property
 from types import SimpleNamespace
 

@@ -1,9 +1,6 @@
 """Histories of one server, and the rules that their steps break."""
 
-from __future__ import annotations
-
 from dataclasses import replace
-from typing import TypeAlias
 
 from model_check.raft.bounds import Bounds
 from raft_ref import (
@@ -24,7 +21,7 @@ from spec.property_forms import Step
 from tests.support.observed_steps import CANDIDATE, LEADER, A, B, server
 
 ALL = Bounds(noop=True, pre_vote=True, sticky=True, check_quorum=True, transfer=True, values=1)
-History: TypeAlias = tuple[NodeState | Event | Message | list[Message | Output], ...]
+type History = tuple[NodeState | Event | Message | list[Message | Output], ...]
 """A state; then events, each followed by the next state if it changes, and by a list of outputs."""
 
 

@@ -1,7 +1,5 @@
 """Searches for several bugs at once, and the causes that they report."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from model_check.plan.consequences import with_consequences

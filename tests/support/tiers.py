@@ -8,8 +8,6 @@ Slow tests are in files named ``test_*_slow.py``, each marked ``slow`` with the 
 that runs it. Such a file is not even imported, unless the command line names it or has ``-m slow``.
 """
 
-from __future__ import annotations
-
 import gc
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """tinyraft, a correct and pure Raft with its own types, and six bugs to plant in it."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 

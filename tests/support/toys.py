@@ -1,14 +1,12 @@
 """Small systems that are not Raft, for testing the generic parts."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import cast
 
 from model_check.kernel.monitor import Memory, PropertyMonitor
 from model_check.kernel.network import Network, Replayable
-from model_check.kernel.node import Node, Outcome, T
+from model_check.kernel.node import Node, Outcome
 from model_check.kernel.system import System
 from spec.property_forms import (
     GlobalProperty,
@@ -199,7 +197,7 @@ class SelfReminding(Node[int, str | Reminder, str, Reminder]):
     def renamings(self) -> Iterator[Renaming]:
         return Renaming.all_of(self._count)
 
-    def rename(self, value: T, renaming: Renaming) -> T:
+    def rename[T](self, value: T, renaming: Renaming) -> T:
         if isinstance(value, Reminder):
             source, destination = renaming.node(value.source), renaming.node(value.destination)
             return cast(T, Reminder(source, destination, value.kind))

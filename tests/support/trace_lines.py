@@ -1,10 +1,8 @@
 """Lines of traces in the format of raft-ref, and verdicts on them."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterable, Mapping
-from typing import Any, TypeAlias
+from typing import Any
 
 from model_check.trace.judge import judge_trace
 from model_check.trace.native import reader
@@ -13,7 +11,7 @@ from raft_ref.tracing import EVENTS
 from spec.monitor.profiles import profile_named
 from tests.support.recorded_runs import placed
 
-Json: TypeAlias = dict[str, Any]
+Json = dict[str, Any]
 
 UNCLAIMED: Json = {"format": "raft-ref", "version": 1, "servers": [1, 2]}
 """The first line of a trace that may miss any line."""

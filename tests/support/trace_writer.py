@@ -1,9 +1,6 @@
 """Writes runs as traces in the format of raft-ref; see ``spec/formats/trace_format.md``."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
-from typing import TypeAlias
 
 import msgspec
 
@@ -35,9 +32,7 @@ from spec.observation.extensions.disk import Acknowledged, reported_members
 from spec.observation.shared_log import differences
 from spec.property_forms import Step
 
-AnyStep: TypeAlias = (
-    Step[NodeState, Event, Output] | Step[ObservedState, AdapterEvent, AdapterOutput]
-)
+type AnyStep = Step[NodeState, Event, Output] | Step[ObservedState, AdapterEvent, AdapterOutput]
 
 
 def recorded(

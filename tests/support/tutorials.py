@@ -3,8 +3,6 @@
 Blocks marked ``py`` import each other, so they run only as files.
 """
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

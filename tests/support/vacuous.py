@@ -4,8 +4,6 @@ With some arguments, no bug of the toy can be found. With ``lacks-EVENT``, the a
 event in ``unsupported``, and fails if it is asked for it.
 """
 
-from __future__ import annotations
-
 import json
 import sys
 from collections.abc import Callable

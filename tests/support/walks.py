@@ -1,7 +1,5 @@
 """Long random runs of the core with many extensions, checked by all rules and properties."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import dataclass, field
 from random import Random

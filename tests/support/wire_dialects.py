@@ -1,7 +1,5 @@
 """Ways in which implementations name their fields, and number their entries and terms."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from raft_ref import AppendEntries, InstallSnapshot, PreVote, RequestVote

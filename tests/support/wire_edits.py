@@ -1,7 +1,5 @@
 """What recorders and networks may do to a wire: begin late, and add harmless messages."""
 
-from __future__ import annotations
-
 from itertools import count
 
 UNRELATED = (

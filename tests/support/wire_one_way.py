@@ -1,7 +1,5 @@
 """Runs of the core as the one-way messages of etcd raft and raft-rs."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from raft_ref import (

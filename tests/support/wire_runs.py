@@ -4,8 +4,6 @@ A run is a sequence of atomic steps. Its wire is what threads would make of it: 
 calls begin early and end late, and commands are applied late.
 """
 
-from __future__ import annotations
-
 from bisect import bisect
 from collections import defaultdict
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Wires written call by call."""
 
-from __future__ import annotations
-
 from itertools import count
 
 from tests.support.wires import judged

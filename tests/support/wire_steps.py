@@ -1,7 +1,5 @@
 """The steps of a node, each computed once. Short random runs repeat most of their steps."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from model_check.raft.system import RaftNode, change_requests, environment_events, extension_events

@@ -1,7 +1,5 @@
 """Verdicts on the wires of random runs, and of the runs of known bugs."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from dataclasses import replace

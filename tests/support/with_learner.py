@@ -3,8 +3,6 @@
 With the argument ``lies``, these messages have a leaderCommit that is too high.
 """
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

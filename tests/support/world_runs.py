@@ -1,7 +1,5 @@
 """Hand-made runs of the world of the kit for goroutines, and a stand-in that repeats them."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

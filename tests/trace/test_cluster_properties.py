@@ -1,7 +1,5 @@
 """The cluster properties of traces find the same violations as the properties of `spec`."""
 
-from __future__ import annotations
-
 import random
 from dataclasses import dataclass
 from itertools import permutations

@@ -1,7 +1,5 @@
 """If one field of a trace is altered, it violates, or there is a reason why Raft allows it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 
 import pytest

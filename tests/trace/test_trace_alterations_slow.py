@@ -1,7 +1,5 @@
 """The large cases of `tests.trace.test_trace_alterations`."""
 
-from __future__ import annotations
-
 import pytest
 
 from model_check.trace.etcd.reader import read as read_etcd

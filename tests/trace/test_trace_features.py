@@ -1,7 +1,5 @@
 """Traces that name the features that they use, known and unknown to this version."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Traces in the format of raft-ref: verdicts on complete traces, and malformed traces."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -3,8 +3,6 @@
 And what is found nevertheless: see also ``tests/peers/hashicorp/``, a server with threads.
 """
 
-from __future__ import annotations
-
 import json
 import random
 from collections.abc import Iterable

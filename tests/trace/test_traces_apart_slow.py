@@ -1,7 +1,5 @@
 """The large cases of `tests.trace.test_traces_apart`."""
 
-from __future__ import annotations
-
 import random
 
 import pytest

@@ -1,7 +1,5 @@
 """Traces with the entries that servers apply, with and without the claim that none is missing."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Sequence
 from random import Random

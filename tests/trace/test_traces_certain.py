@@ -4,8 +4,6 @@ Two servers may contradict each other although one field was never logged, or al
 or both, have no lines: their messages say what they did.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Traces with membership changes: legal ones are judged to the end, and others are caught."""
 
-from __future__ import annotations
-
 import gzip
 import json
 

@@ -1,7 +1,5 @@
 """Faults that are found although the trace shows little of the step."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

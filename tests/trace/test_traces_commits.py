@@ -1,7 +1,5 @@
 """A commit index that a trace does not show is inferred from later steps."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support.sizes import each_value_once

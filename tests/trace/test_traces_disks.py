@@ -1,7 +1,5 @@
 """Traces of the core on asynchronous disks: it is never accused, and its bugs are."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import Iterator
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The large cases of `tests.trace.test_traces_disks`."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.trace import test_traces_disks as small

@@ -1,10 +1,8 @@
 """Traces in the format of etcd: random runs of the core, and recordings of etcd's Raft."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
-from typing import Any, TypeAlias
+from typing import Any
 
 import pytest
 from hypothesis import given, settings
@@ -22,7 +20,7 @@ from tests.support.etcd_traces import etcd_trace, random_etcd_trace, written_by_
 from tests.support.paths import TRACES
 from tests.support.recorded_runs import placed
 
-Json: TypeAlias = dict[str, Any]
+Json = dict[str, Any]
 SEEDS = range(2)
 
 

@@ -1,7 +1,5 @@
 """Traces by etcd with membership changes, as they were written and tampered with."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

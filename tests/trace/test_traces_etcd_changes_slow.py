@@ -1,7 +1,5 @@
 """The large cases of `tests.trace.test_traces_etcd_changes`."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.trace.test_traces_etcd_changes import events_of, outcome

@@ -1,7 +1,5 @@
 """etcd logs ``Ready`` before the write, so a crash may lose or tear the last batches."""
 
-from __future__ import annotations
-
 import pytest
 
 from model_check.trace.etcd import reader

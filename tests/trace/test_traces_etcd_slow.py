@@ -1,7 +1,5 @@
 """The large cases of `tests.trace.test_traces_etcd`."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support.etcd_traces import written_by_etcd

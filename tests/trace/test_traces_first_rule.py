@@ -1,7 +1,5 @@
 """The checkers of traces and of runs find the same first broken rule, whatever a server shows."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from typing import Any

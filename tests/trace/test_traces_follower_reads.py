@@ -1,7 +1,5 @@
 """Reads at followers in traces, whatever ids their requests have."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

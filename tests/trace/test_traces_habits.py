@@ -1,7 +1,5 @@
 """Snapshots that are loaded, threads that apply, shutdowns, and messages to oneself, in traces."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support.sizes import each_value_once

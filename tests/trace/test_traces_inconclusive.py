@@ -1,7 +1,5 @@
 """Traces are inconclusive where they show too little, and only there."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """A term or a log that a trace does not show is inferred from later steps."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Long traces spill to temporary files: the verdict is the same, and memory does not grow."""
 
-from __future__ import annotations
-
 import gc
 from collections import Counter
 

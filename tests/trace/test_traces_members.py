@@ -3,8 +3,6 @@
 They may send and receive messages, and their steps are judged, but they are never counted.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Safe oddities of real libraries in traces, and bugs near them, judged with the fallbacks."""
 
-from __future__ import annotations
-
 import pytest
 
 from model_check.trace import fallbacks

@@ -1,7 +1,5 @@
 """Incomplete traces: a missing line or field may have been anything that Raft allows."""
 
-from __future__ import annotations
-
 import json
 import random
 from typing import Any

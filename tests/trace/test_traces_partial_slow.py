@@ -1,7 +1,5 @@
 """The large cases of `tests.trace.test_traces_partial`."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support.recorded_runs import CALM, STORMY, Weather, random_trace

@@ -1,7 +1,5 @@
 """Reads in traces: by the rules, and by what happened before them."""
 
-from __future__ import annotations
-
 import pytest
 
 from model_check.trace.judge import judge_trace

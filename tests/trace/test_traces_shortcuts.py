@@ -1,7 +1,5 @@
 """Traces of safe shortcuts (`model_check.raft.mutants.shortcuts`), and of the bugs next to them."""
 
-from __future__ import annotations
-
 import pytest
 
 from model_check.cli.main import run

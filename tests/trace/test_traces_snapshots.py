@@ -1,7 +1,5 @@
 """Traces with snapshots: legal ones are judged to the end, and corrupted ones are caught."""
 
-from __future__ import annotations
-
 import gzip
 import json
 from typing import Any

@@ -1,7 +1,5 @@
 """The large cases of `tests.trace.test_traces_snapshots`."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support.snapshot_traces import LOGGERS

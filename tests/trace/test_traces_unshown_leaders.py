@@ -1,7 +1,5 @@
 """Votes that a deviation may have changed on a leader's request which no earlier line shows."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

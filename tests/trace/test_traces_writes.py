@@ -1,7 +1,5 @@
 """Stored state must survive a restart, even if only a ``persist`` line has shown it."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support.sizes import each_value_once, sized

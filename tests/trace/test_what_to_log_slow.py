@@ -1,7 +1,5 @@
 """The page on what to log says what is found."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.regenerate.what_to_log import PAGE, tables

@@ -1,7 +1,5 @@
 """False positives and detection rates on many wires."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support.sizes import sized

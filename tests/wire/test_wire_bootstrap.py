@@ -1,7 +1,5 @@
 """Logs may begin with real entries of term 0, and only such entries may have that term."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from random import Random
 

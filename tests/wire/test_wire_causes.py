@@ -1,7 +1,5 @@
 """Where the messages allow two causes, ``raft-ref wire`` names the likelier, and gives both."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support.wire_scripts import Script, led

@@ -1,7 +1,5 @@
 """``raft-ref wire``: its files, its reading of fields, and its results."""
 
-from __future__ import annotations
-
 import json
 import re
 

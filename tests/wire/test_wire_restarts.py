@@ -1,7 +1,5 @@
 """``raft-ref wire`` on snapshots that a server loses, and on terms that a leader resumes."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support.wire_scripts import Script, led, outcome

@@ -1,7 +1,5 @@
 """Each rule of ``raft-ref wire`` is broken by a wire, and odd but legal wires pass."""
 
-from __future__ import annotations
-
 import pytest
 
 from model_check.wire.checks import REASONS

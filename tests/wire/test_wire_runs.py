@@ -3,8 +3,6 @@
 `.ci/slow wires` has the large cases.
 """
 
-from __future__ import annotations
-
 from itertools import islice
 from random import Random
 

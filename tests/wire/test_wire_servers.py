@@ -1,7 +1,5 @@
 """``raft-ref wire`` on what production servers do. Each fault has a correct wire beside it."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support.wire_scripts import Script, led, outcome

@@ -1,7 +1,5 @@
 """``raft-ref wire`` on quorums of stale pre-votes, and of voters that were replaced."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support.wire_scripts import Script, led, outcome

@@ -1,7 +1,5 @@
 """How ``raft-ref maelstrom`` pairs replies with requests, and reads the answers to clients."""
 
-from __future__ import annotations
-
 import json
 from random import Random
 

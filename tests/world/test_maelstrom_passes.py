@@ -1,7 +1,5 @@
 """``raft-ref maelstrom`` gives no pass to gross bugs, and each pass could have failed."""
 
-from __future__ import annotations
-
 import pytest
 
 from model_check.maelstrom import controls

@@ -1,7 +1,5 @@
 """``raft-ref maelstrom`` on nodes in virtual time; `.ci/slow maelstrom` has more."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The plain ``raft-ref maelstrom`` on our own node in virtual time, with and without bugs."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support.maelstrom_node import BUGS

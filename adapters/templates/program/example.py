@@ -23,7 +23,9 @@ journal = open(f"{DIR}/journal", "ab+", buffering=0)  # noqa: SIM115 - until the
 def store() -> None:
     """End each step of the Raft. No message leaves before its changes are on the disk."""
     if (state := {"term": raft.term, "vote": raft.vote, "log": raft.log}) != raft.disk:
-        kept = sum(map(operator.eq, raft.disk.get("log", []), raft.log))  # a prefix (§5.3)
+        kept = sum(
+            map(operator.eq, raft.disk.get("log", []), raft.log, strict=False)
+        )  # a prefix (§5.3)
         journal.write(json.dumps({**state, "kept": kept, "log": raft.log[kept:]}).encode() + b"\n")
         os.fsync(journal.fileno())
         raft.save()

@@ -9,8 +9,6 @@ The blind sample of 30 bugs was drawn from the commits whose hashes begin with 8
 minor bugs. Fixes that only port a known fix from another library were skipped.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import cache
 from typing import Annotated, Literal

@@ -4,14 +4,12 @@ The unchanged releases have bugs, too, so a failed check proves nothing by itsel
 made ``--against`` the release, and stops at its first new finding.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import chdir
 from functools import partial
 from pathlib import Path
-from typing import Any, Literal, TypeAlias
+from typing import Any, Literal
 
 import msgspec
 
@@ -26,8 +24,8 @@ from model_check.building.release import release_files
 from model_check.building.source_code import function_at
 from model_check.output.report import Duration, ReportPart
 
-BugOutcome: TypeAlias = Literal["found", "missed", "inconclusive", "not built"]
-_Json: TypeAlias = dict[str, Any]
+BugOutcome = Literal["found", "missed", "inconclusive", "not built"]
+type _Json = dict[str, Any]
 FIRST_FUNCTIONS = 5
 """The number of functions in an answer among which the edited function should be."""
 
@@ -80,7 +78,7 @@ def measured_by(command: Sequence[str], bug: RealBug, options: Sequence[str]) ->
     done = timed([*command, "bench", "bugs", bug.commit, *options, "--json=-"])
     try:
         return msgspec.convert(json.loads(done.output)["results"][0], BugResult)
-    except (ValueError, LookupError, TypeError, msgspec.ValidationError):
+    except ValueError, LookupError, TypeError, msgspec.ValidationError:
         raise BenchFailed(
             f"{' '.join(command)} gave no result for {bug.commit} (exit code {done.exit_code}: "
             f"{done.complaint}); give the raft-ref program of release 0.5.0 or later"
@@ -114,7 +112,7 @@ def _check_bug(
     (folder / "answer.txt").write_bytes(done.output)
     try:
         report = json.loads(saved.read_bytes())
-    except (ValueError, FileNotFoundError):
+    except ValueError, FileNotFoundError:
         raise BenchFailed(f"conform ended with code {done.exit_code}: {done.complaint}") from None
     seconds = round(done.processor_seconds, 1)
     result = partial(BugResult, library=library, bug=bug, processor_seconds=seconds)

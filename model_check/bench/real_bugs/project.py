@@ -6,8 +6,6 @@ user's into a checkout of the library and builds it there. `compare_speeds` time
 both adapters.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import ExitStack, closing
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The tables of ``raft-ref bench bugs``."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from statistics import median

@@ -1,7 +1,5 @@
 """A stopwatch for the processor time of this process and of the adapters that it starts."""
 
-from __future__ import annotations
-
 import os
 import time
 from collections.abc import Iterator

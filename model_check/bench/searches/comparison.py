@@ -5,19 +5,16 @@ gain from any other search (regression to the mean). So a seed counts towards th
 bug is slow on the *other* seeds.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from statistics import median
-from typing import TypeAlias
 
 from model_check.bench.searches.trial import TrialResult
 from model_check.output.report import Duration, ReportPart
 
 SLOW_SECONDS = 20
 """The median time without simulation above which a bug is slow."""
-_BySeed: TypeAlias = Mapping[int, float | None]
+type _BySeed = Mapping[int, float | None]
 """The seconds until a bug was found, by seed; None for a miss."""
 
 

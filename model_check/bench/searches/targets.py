@@ -5,8 +5,6 @@ A build is a release of a Raft library, perhaps with a bug from its history put 
 have several known bugs, so `credited_bug` decides to which one the time until a violation counts.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """The tables and sentences of ``raft-ref bench conform LIBRARY``."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from model_check.bench.searches.comparison import SLOW_SECONDS, SearchComparison

@@ -5,8 +5,6 @@ or confirmed. If a historical bug was put back into a release, any violation tha
 release does not show counts as finding it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from contextlib import AbstractContextManager
 from functools import partial

@@ -5,8 +5,6 @@
 the Raft itself, without generated code, test helpers and transports.
 """
 
-from __future__ import annotations
-
 import json
 import shutil
 from collections.abc import Mapping, Sequence

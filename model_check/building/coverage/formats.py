@@ -4,8 +4,6 @@ There are two formats, Go's cover profile and LCOV, so that the usual viewers ca
 *block* is a piece of source whose execution is recorded as a whole.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from pathlib import Path
 from typing import NamedTuple

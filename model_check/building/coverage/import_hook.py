@@ -9,8 +9,6 @@ A trace function would slow down every call. Python imports a copy of this modul
 ``lines.json`` beside it has the probes of each file by line. The probe of line 0 marks a load.
 """
 
-from __future__ import annotations
-
 import ast
 import builtins
 import json

@@ -5,8 +5,6 @@ with JaCoCo's agent, and merges their data into one XML report. It then cuts tha
 *protocol code*: the Raft itself, without test helpers and transports. `meter` has the interface.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 from xml.etree import ElementTree

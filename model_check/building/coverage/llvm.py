@@ -5,8 +5,6 @@ processes of an *adapter*. `LlvmMeter` merges their counters into LCOV, and cuts
 *protocol code*: the Raft itself, without test helpers and transports. `meter` has the interface.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

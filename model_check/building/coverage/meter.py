@@ -6,8 +6,6 @@ in a file. A `ToolMeter` uses the language's tool (`llvm`, `jacoco`). Only *prot
 the Raft, without generated code, test helpers and transports.
 """
 
-from __future__ import annotations
-
 import os
 from abc import ABC, abstractmethod
 from collections import Counter, defaultdict

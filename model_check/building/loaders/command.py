@@ -5,8 +5,6 @@ The command starts an *adapter*, a program through which the checker drives the 
 in general no source. Only a Python program can be traced, to locate a bug in its code.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 from model_check.building.probed import ProbedBuild

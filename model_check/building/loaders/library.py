@@ -9,8 +9,6 @@ build of the same library. If the user has copied the adapter and the copy does 
 the base gets the shipped adapter.
 """
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import closing, suppress

@@ -7,8 +7,6 @@ A revision is copied out of Git's objects by commands that only read. So neither
 its ``.git`` changes, no hook or filter runs, and nothing is fetched.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from pathlib import Path

@@ -5,8 +5,6 @@ library's manifest says which files are the Raft itself. `model_check.building.p
 interface.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path

@@ -10,8 +10,6 @@ record which code runs. A Raft ``runs_in_world`` if it has its own threads or is
 and so runs in a simulated environment instead of one event at a time.
 """
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Collection
 from dataclasses import dataclass, replace

@@ -7,8 +7,6 @@ or a jump. Rust's tests get no probes, nor does the code that `bodies` rules out
 of an ``if`` or of a loop without braces counts as part of the statement around it.
 """
 
-from __future__ import annotations
-
 import re
 from bisect import bisect_left
 from collections.abc import Iterator, Sequence

@@ -8,8 +8,6 @@ evaluate it, or if its syntax is not understood. The arguments of Rust's macros 
 so get none either.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from model_check.building.syntax_trees import ancestors

@@ -8,8 +8,6 @@ nor do Rust's macros and ``const`` functions. The coverage tools of these langua
 installation and a slower build, and take too long to report on each single step.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple

@@ -7,8 +7,6 @@ of code a step of a server has run.
 replaced: Go writes them only when a process exits, and not after each step or at a crash.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from pathlib import Path

@@ -8,8 +8,6 @@ The sources are not copied. So it does not matter how the adapter finds them: be
 ``PYTHONPATH``, or by an editable install.
 """
 
-from __future__ import annotations
-
 import ast
 import json
 import os

@@ -5,8 +5,6 @@ nothing without this table, so it is stored beside the build, with the text of t
 and the search for a bug's place both read it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import NamedTuple

@@ -8,8 +8,6 @@ the user's Python, which may be old and lack raft-ref. ``lines.json`` beside it 
 of the probe at each line of each file. Until it exists, the loaded files are listed in ``loaded``.
 """
 
-from __future__ import annotations
-
 import atexit
 import json
 import mmap

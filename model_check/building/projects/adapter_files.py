@@ -9,8 +9,6 @@ names and texts, unless the project lists them. `lent_files` chooses what the ba
 adapter's new files and folders, new build files, and those that have begun to mention the adapter.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from pathlib import PurePosixPath

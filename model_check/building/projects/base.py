@@ -11,8 +11,6 @@ A base that runs today's Raft would hide every new bug. So `built_base` also tri
 the base's sources are removed, and refuses the base if its adapter starts all the same.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Callable, Mapping

@@ -5,8 +5,6 @@ adapter may depend on a *kit*, raft-ref's library for its language, so the kits 
 The same function builds in the user's directory and in a copy.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

@@ -8,8 +8,6 @@ compiles all dependencies, and shares nothing with the user's own build. Later o
 - `intermediate_files` names the outputs that may stay when the copy's sources are written anew.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import tomllib

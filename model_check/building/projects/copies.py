@@ -13,8 +13,6 @@ which is confined to the copy. A `_Stamp` of the previous build decides how much
 - If a vendored crate differs, Cargo's intermediate files go too.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

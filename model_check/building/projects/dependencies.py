@@ -9,15 +9,13 @@ kinds of inputs are taken: folders such as ``vendor``, Go's workspace and checks
 without the project's own classes, and scripts that forward to a virtual environment.
 """
 
-from __future__ import annotations
-
 import io
 import os
 import shlex
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from pathlib import Path, PurePosixPath
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 from zipfile import BadZipFile, ZipFile
 
 from model_check.building.checkout import Tree, TreeFile, read_file, reading_files, work_tree
@@ -27,7 +25,6 @@ from model_check.building.projects.file import Project
 from model_check.building.projects.omissions import Omissions
 from model_check.building.projects.relocation import is_virtual_environment
 
-_T = TypeVar("_T")
 _FOLDERS = "vendor", "third_party", "third-party", "external", "deps"
 _FILES = "go.work", "go.work.sum", "go.sum"
 _OUTPUT_FOLDERS = "target", "build", "out", "dist"
@@ -42,12 +39,12 @@ class IgnoredDependencies(NamedTuple):
     """The folders and jars among them, which may hold code."""
 
 
-def with_dependencies_if_needed(
+def with_dependencies_if_needed[T](
     project: Project,
     tree: Tree,
-    attempt: Callable[[IgnoredDependencies, Callable[[str], None]], _T],
+    attempt: Callable[[IgnoredDependencies, Callable[[str], None]], T],
     say: Callable[[str], None],
-) -> _T:
+) -> T:
     """Return the result of an ``attempt`` without ignored files, or else with the project's.
     A build that fetches its dependencies thus gets the versions that ``tree`` asks for.
 

@@ -12,8 +12,6 @@ the *world*, a program that simulates its clock, network and disk. A *profile* l
 from the paper that a Raft is allowed, and may share the file.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shlex
@@ -229,7 +227,7 @@ def _mentions_table(path: Path) -> bool:
         return PROJECT_TABLE in read_text(path)
     except NotUtf8:  # it may have the table, so reading it must say how to convert it
         return True
-    except (OSError, InputError):
+    except OSError, InputError:
         return False
 
 

@@ -6,8 +6,6 @@ A linked module is taken for a Raft if it has a function named like ``requestVot
 A `Tree` holds a copy's files in memory.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from pathlib import Path

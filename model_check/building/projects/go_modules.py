@@ -9,8 +9,6 @@ overlay, which gives each such folder the ``go.mod`` that ``go mod vendor`` has 
 written before each build, so they follow the ``vendor`` of every revision.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -5,8 +5,6 @@ the check finds is probably there. An adapter also loads other packages, such as
 is recognized by its words.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Iterable

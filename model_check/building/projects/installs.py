@@ -10,8 +10,6 @@ install``. Without Landlock, the Linux sandbox that confines a build, it also se
 and its scripts for steps that write outside the project.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Collection, Iterator, Mapping

@@ -11,8 +11,6 @@ before those that it does, and large before small. Manifests, build scripts and 
 project file's folder are never dropped for their size.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections import defaultdict

@@ -13,8 +13,6 @@ functions, and the body of a Java ``if`` without braces, are not counted. Rust c
 disabled feature counts as not run.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Callable, Collection, Mapping, Sequence

@@ -5,8 +5,6 @@ code run. Unless the project file says which code is the Raft, that is inferred 
 that have run. `model_check.building.probed` has the interface.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path

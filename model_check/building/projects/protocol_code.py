@@ -8,8 +8,6 @@ Packages of which nothing runs, such as a server around the Raft, are known only
 The adapter is left out too, unless the Raft is in it, as in the skeletons.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass

@@ -4,8 +4,6 @@ The *adapter* is the program through which the checker drives a user's Raft. The
 only advice and defaults. ``raft-ref prove`` itself asks the running adapter.
 """
 
-from __future__ import annotations
-
 import re
 import shlex
 from collections.abc import Sequence

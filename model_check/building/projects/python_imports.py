@@ -7,8 +7,6 @@ This file is the ``sitecustomize`` of the copy's commands, with a call of `insta
 user's own Python runs it, so it imports only the standard library.
 """
 
-from __future__ import annotations
-
 import glob
 import os
 import site

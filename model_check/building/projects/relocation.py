@@ -13,8 +13,6 @@ becomes ``-ICOPY/include``, a sibling checkout ``../util`` becomes ``/src/util``
 environment ``/src/raft/.venv`` stays.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

@@ -11,8 +11,6 @@ vendored modules. raft-ref then builds the kit's *world*, which starts the adapt
 life of a server.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterator, Mapping

@@ -5,8 +5,6 @@ cluster by ``--config`` or ``--dir``, and asks it through `raft_ref.cluster.io.a
 needs an optional extra, so it is imported only when a command runs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path

@@ -4,8 +4,6 @@ Their dependencies are an extra of the package (``raft-ref[cluster]``), so they 
 when a command needs them.
 """
 
-from __future__ import annotations
-
 import sys
 import tempfile
 from collections.abc import Callable, Mapping

@@ -1,7 +1,5 @@
 """``raft-ref cluster demo``: a tutorial in which a cluster loses a leader and replaces a server."""
 
-from __future__ import annotations
-
 import textwrap
 import threading
 import time

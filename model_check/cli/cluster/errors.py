@@ -4,8 +4,6 @@ Each ``raft-ref cluster`` command runs inside `complaining`. A bad setting, a re
 missing optional dependency then becomes one line and exit code 2, instead of a traceback.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 

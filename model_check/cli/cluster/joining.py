@@ -5,8 +5,6 @@ picks a number and an address, and writes the settings from which that command s
 With ``--wait``, `await_vote` waits until the new learner has caught up and is a voter.
 """
 
-from __future__ import annotations
-
 import time
 
 from raft_ref.cluster.io.admin import Admin, AdminError, leader_status

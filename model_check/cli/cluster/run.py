@@ -1,7 +1,5 @@
 """``raft-ref cluster run``: a cluster on this machine, and a table of its state."""
 
-from __future__ import annotations
-
 import shlex
 import time
 from collections.abc import Iterable, Iterator

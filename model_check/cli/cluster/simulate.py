@@ -5,8 +5,6 @@ options, and `model_check.cluster.simulated` makes and checks the runs. This mod
 progress, keeps the files of a violating run, and gives the answer.
 """
 
-from __future__ import annotations
-
 import tempfile
 from pathlib import Path
 from time import monotonic

@@ -5,8 +5,6 @@ their state meanwhile, has `model_check.cluster.tortured` check the result, and 
 keeps the cluster's directory unless all checks hold.
 """
 
-from __future__ import annotations
-
 import asyncio
 import shutil
 import tempfile

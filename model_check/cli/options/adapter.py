@@ -5,8 +5,6 @@ An *adapter* is the program through which the checker drives a user's Raft. `Ada
 *project file* is the user's ``raft-ref.toml``.
 """
 
-from __future__ import annotations
-
 import shlex
 from dataclasses import dataclass, replace
 

@@ -1,7 +1,5 @@
 """The option ``--against`` of the benchmarks, and their progress and errors."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """The options that limit time, states and memory."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING

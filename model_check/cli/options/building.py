@@ -4,8 +4,6 @@ A command may have to compile an adapter before its check. A `BuildSession` owns
 `build_session` returns the one session of the running command.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -7,8 +7,6 @@ calls the core once more for each distinct step of a server, which is slow with 
 they need not be repeated.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from pathlib import Path
 

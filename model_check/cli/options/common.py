@@ -1,11 +1,9 @@
 """Single options and arguments that several commands have."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Container, Mapping, Sequence
 from os import cpu_count
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 import click
 
@@ -20,9 +18,6 @@ from raft_ref.support.text import listed
 
 if TYPE_CHECKING:
     from model_check.explain.runs import Rendering
-
-_F = TypeVar("_F", bound=Callable[..., Any])
-_T = TypeVar("_T")
 
 
 def only_known(
@@ -45,7 +40,7 @@ id_option = click.option(
 """The option ``--id``, as the parameter ``ids`` for `with_ids`."""
 
 
-def with_ids(ids: tuple[str, ...], known: Mapping[str, _T], kind: str, listed_by: str) -> list[_T]:
+def with_ids[T](ids: tuple[str, ...], known: Mapping[str, T], kind: str, listed_by: str) -> list[T]:
     """Return the items of ``known`` with these ``ids``, or all of them if ``ids`` is empty.
 
     An error calls an item a ``kind``, and refers to the command ``listed_by``.
@@ -87,7 +82,7 @@ files_argument = click.argument(
 it, at any depth."""
 
 
-def jobs_option(help_text: str) -> Callable[[_F], _F]:
+def jobs_option[F: Callable[..., Any]](help_text: str) -> Callable[[F], F]:
     """Give a command the option ``--jobs``."""
     return click.option(
         "--jobs",
@@ -98,7 +93,7 @@ def jobs_option(help_text: str) -> Callable[[_F], _F]:
     )
 
 
-def report_option(kind: OutputKind) -> Callable[[_F], _F]:
+def report_option[F: Callable[..., Any]](kind: OutputKind) -> Callable[[F], F]:
     """Return ``--json``, as the parameter ``json_path``, which may replace this ``kind``."""
     return click.option(
         "--json",
@@ -112,7 +107,7 @@ def report_option(kind: OutputKind) -> Callable[[_F], _F]:
 json_option = report_option(REPORT)
 
 
-def html_option(contents: str) -> Callable[[_F], _F]:
+def html_option[F: Callable[..., Any]](contents: str) -> Callable[[F], F]:
     """Return ``--html``, as the parameter ``html_path``, for a page with these ``contents``."""
     return click.option(
         "--html",

@@ -16,24 +16,18 @@ The help text lists options in the order of the fields. mypy checks each use of 
 ``tests/cli/test_typed_options.py`` checks that click gives it a value of its type.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import field, fields
 from functools import wraps
-from typing import TYPE_CHECKING, Any, Concatenate, NamedTuple, ParamSpec, TypeAlias, TypeVar
+from typing import TYPE_CHECKING, Any, Concatenate, NamedTuple
 
 import click
 
 if TYPE_CHECKING:
     from _typeshed import DataclassInstance
 
-Parameter: TypeAlias = Callable[[Callable[..., Any]], Callable[..., Any]]
+type Parameter = Callable[[Callable[..., Any]], Callable[..., Any]]
 """A decorator of `click.option` or `click.argument`."""
-
-_G = TypeVar("_G", bound="DataclassInstance")
-_P = ParamSpec("_P")
-_T = TypeVar("_T")
 
 
 class _Declaration(NamedTuple):
@@ -53,13 +47,13 @@ def parameter_field(parameter: Parameter) -> Any:
     return _field(_Declaration(lambda _: [parameter]))
 
 
-def composite_field(parameters: Sequence[Parameter], read: Callable[[click.Context], _T]) -> _T:
+def composite_field[T](parameters: Sequence[Parameter], read: Callable[[click.Context], T]) -> T:
     """A field whose value ``read`` makes from several parameters."""
-    made: _T = _field(_Declaration(lambda _: parameters, read))
+    made: T = _field(_Declaration(lambda _: parameters, read))
     return made
 
 
-def group_field(group: type[_G]) -> _G:
+def group_field[G: "DataclassInstance"](group: type[G]) -> G:
     """A field that is a group of options itself."""
     return composite_field([*_parameters_of(group)], lambda context: read_options(group, context))
 
@@ -68,14 +62,14 @@ def _field(declaration: _Declaration) -> Any:
     return field(metadata={_Declaration: declaration})
 
 
-def pass_options(
-    group: type[_G],
-) -> Callable[[Callable[Concatenate[_G, _P], _T]], Callable[_P, _T]]:
+def pass_options[G: "DataclassInstance", **P, T](
+    group: type[G],
+) -> Callable[[Callable[Concatenate[G, P], T]], Callable[P, T]]:
     """Give a command the options of ``group``, and pass their values as its first argument."""
 
-    def decorate(command: Callable[Concatenate[_G, _P], _T]) -> Callable[_P, _T]:
+    def decorate(command: Callable[Concatenate[G, P], T]) -> Callable[P, T]:
         @wraps(command)
-        def with_group(*arguments: _P.args, **others: _P.kwargs) -> _T:
+        def with_group(*arguments: P.args, **others: P.kwargs) -> T:
             for name in names_in(group):
                 del others[name]
             return command(read_options(group, click.get_current_context()), *arguments, **others)
@@ -87,7 +81,7 @@ def pass_options(
     return decorate
 
 
-def read_options(group: type[_G], context: click.Context) -> _G:
+def read_options[G: "DataclassInstance"](group: type[G], context: click.Context) -> G:
     """The values that the command line of ``context`` gives the options of ``group``.
 
     Raises:

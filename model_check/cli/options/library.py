@@ -6,8 +6,6 @@ even if it is absent: it comes early, so it loads the project file and sets defa
 options. ``--library list`` prints the libraries and exits.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import dataclass

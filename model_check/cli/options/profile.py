@@ -5,13 +5,11 @@ may be used only after ``raft-ref rules sufficient`` has explored their safety, 
 a *lock* file beside them.
 """
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Callable
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import Any, TypeVar
+from typing import Any
 
 import click
 
@@ -25,8 +23,6 @@ from spec.monitor.profiles import (
     lock_of,
     profile_named,
 )
-
-_F = TypeVar("_F", bound=Callable[..., Any])
 
 OWN_FILE = "raft-ref.toml"
 PAPER_OR_HARMLESS = "the built-in deviations that a run needs, each with a note; strict allows none"
@@ -75,11 +71,11 @@ def has_profile(path: Path) -> bool:
     """Return whether the file exists, and has anything but a project's settings alone."""
     try:
         return path.exists() and read_toml(path).keys() != {PROJECT_TABLE}
-    except (OSError, InputError):
+    except OSError, InputError:
         return True  # reading the profile reports it
 
 
-def profile_option(otherwise: str) -> Callable[[_F], _F]:
+def profile_option[F: Callable[..., Any]](otherwise: str) -> Callable[[F], F]:
     """Return the option ``--profile``. Its value is None if it is not given and `OWN_FILE` has no
     profile; ``otherwise`` is the help text for that case."""
     return click.option(

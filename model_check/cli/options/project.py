@@ -6,8 +6,6 @@ than the file does, only general keys such as ``depth`` apply. A `ProjectUse` re
 taken; `project_use` and `chosen` read it later, so that a message can say where a value came from.
 """
 
-from __future__ import annotations
-
 import os
 import shlex
 from collections.abc import Mapping

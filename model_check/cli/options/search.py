@@ -4,8 +4,6 @@ Breadth-first search is exhaustive. A *beam search* follows only some states at 
 goes deeper, but may miss a bug. `Means` has the other settings of the search engine.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from typing import Literal
 

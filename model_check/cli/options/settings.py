@@ -3,11 +3,9 @@
 Each field declares its help text and its choices; see `model_check.kernel.option`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
-from typing import TYPE_CHECKING, TypeVar, get_type_hints
+from typing import TYPE_CHECKING, get_type_hints
 
 import click
 
@@ -22,13 +20,12 @@ from spec.properties import PROPERTY_NAMES, RUN_PROPERTIES, WITHOUT_REDIRECTS
 if TYPE_CHECKING:
     from _typeshed import DataclassInstance
 
-_S = TypeVar("_S", bound="DataclassInstance")
 
 NETWORK = ("network", "max_in_flight", "loss")
 """The fields of `Setup` that describe the network."""
 
 
-def settings_field(defaults: _S, *names: str) -> _S:
+def settings_field[S: "DataclassInstance"](defaults: S, *names: str) -> S:
     """Return a field for an options dataclass (see `groups`). Its value is ``defaults``, with the
     values from the command line filled in.
 
@@ -42,7 +39,7 @@ def settings_field(defaults: _S, *names: str) -> _S:
         if not names or name in names
     }
 
-    def read(context: click.Context) -> _S:
+    def read(context: click.Context) -> S:
         effective = (name for name in declared if _check_needs(context, name, declared[name].needs))
         with as_usage_error():
             return replace(defaults, **{name: context.params[name] for name in effective})

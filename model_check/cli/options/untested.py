@@ -5,19 +5,15 @@ example since no second leader was elected (`model_check.adequacy`). ``--allow-u
 properties for which the user does not demand that.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Sequence
-from typing import Any, TypeVar
+from typing import Any
 
 import click
 
 from model_check.adequacy import OPTION
 
-_F = TypeVar("_F", bound=Callable[..., Any])
 
-
-def untested_option(names: Collection[str]) -> Callable[[_F], _F]:
+def untested_option[F: Callable[..., Any]](names: Collection[str]) -> Callable[[F], F]:
     """Return ``--allow-untested`` for some of ``names``, as the parameter ``allow_untested``."""
 
     def chosen(_context: object, _option: object, lists: Sequence[str]) -> frozenset[str]:

@@ -4,8 +4,6 @@ Click cannot say that one option needs or excludes another. So commands write, f
 ``refuse(given("width"), "needs --search beam")``, which does nothing unless ``--width`` was given.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 

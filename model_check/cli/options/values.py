@@ -1,7 +1,5 @@
 """The types of values that options take, beyond those of `click`."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from math import isfinite
 

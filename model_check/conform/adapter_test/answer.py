@@ -8,8 +8,6 @@ failed, and says what the adapter *lacks*. The mutants, typical bugs of Raft, se
 that: each missing field or event is listed with the number of them that it would hide.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from math import ceil
 

@@ -1,7 +1,5 @@
 """The JSON report of ``raft-ref adapter test``, which tests the adapter and not its Raft."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Literal
 

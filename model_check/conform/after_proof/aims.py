@@ -8,8 +8,6 @@ A constant is only a number. The words of its line suggest which quantity it lim
 quantities get less time.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence, Set

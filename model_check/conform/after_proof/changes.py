@@ -5,8 +5,6 @@ does nothing, or takes the other branch. Its `Statement.variants` each undo a us
 operator or bound, a needless operand or call, or a number that limits a value.
 """
 
-from __future__ import annotations
-
 import ast
 import builtins
 from collections.abc import Iterator, Mapping

@@ -5,8 +5,6 @@ that follows a *refusal*, which is code that it cannot follow. So the constants 
 read too, as a fuzzer fills its dictionary. Each gets a weight by where it stands.
 """
 
-from __future__ import annotations
-
 import ast
 import linecache
 import operator

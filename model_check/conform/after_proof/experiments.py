@@ -11,8 +11,6 @@ as before up to the failing step, and then breaks no rule. Two kinds of changes 
 The changes run in the adapter's process, in `hosts.experimenting`.
 """
 
-from __future__ import annotations
-
 import json
 import subprocess
 from collections import defaultdict
@@ -119,7 +117,7 @@ def _ask(process: subprocess.Popen[bytes], kind: str, **fields: object) -> Any:
         process.stdin.write(json.dumps({"type": kind, "msg_id": 0, **fields}).encode() + b"\n")
         process.stdin.flush()
         return json.loads(process.stdout.readline())
-    except (OSError, ValueError):
+    except OSError, ValueError:
         raise AdapterFailed("the adapter has ended while its lines were examined") from None
 
 

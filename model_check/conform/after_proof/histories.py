@@ -5,12 +5,10 @@ other servers, as long as the server answers as it did. The `FailingHistory` lea
 breaks a rule. `passing_requests` has those of random runs, up to any violation.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from random import Random
-from typing import Any, TypeAlias
+from typing import Any
 
 from model_check.encoding.decoding import AdapterProtocolError
 from model_check.encoding.messages import AdapterMessage
@@ -37,7 +35,7 @@ from model_check.stepped.setup import AdapterSetup
 from model_check.support.deadline import Deadline
 from raft_ref import NodeId
 
-Json: TypeAlias = dict[str, Any]
+Json = dict[str, Any]
 
 PASSING_STEPS = 1_200
 """The number of random steps on which a change should have no effect."""
@@ -98,7 +96,7 @@ class FailingHistory:
                 return False
             learnt = self._reader.read(self.node, decoded)
             outcome = outcome_of(before, event, learnt, self._reader.servers)
-        except (ValueError, AdapterProtocolError, AdapterFailed):
+        except ValueError, AdapterProtocolError, AdapterFailed:
             return False
         step = monitored_step(self.node, before, event, outcome.state, outcome.outputs)
         return not self._monitor.copy().observe(step)

@@ -5,8 +5,6 @@ They take the leaps of `model_check.simulator.aimed.leaps`, and resume a run fro
 until the unchanged adapter has repeated it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from typing import Any, cast

@@ -12,8 +12,6 @@ computes a variable for a suspicious statement, and the last write of what a res
 The site of a crash comes first. The places of `model_check.locating` fill up the list.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping, Sequence
 from contextlib import closing

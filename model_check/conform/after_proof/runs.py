@@ -9,8 +9,6 @@ repeats. If a run only shows a known, harmless deviation from the paper, that de
 and the search begins again.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, closing
 from dataclasses import dataclass, replace
@@ -124,7 +122,7 @@ class RunFinder:
         adapter = self.setup.adapter
         try:
             build = target_of(adapter).probed_for_locating(adapter, self.session)
-        except (TargetError, AdapterFailed, OSError):  # the search or the locating says why
+        except TargetError, AdapterFailed, OSError:  # the search or the locating says why
             return []
         return [str((build.root / name).resolve()) for name in build.table.sources]
 

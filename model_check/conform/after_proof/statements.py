@@ -15,8 +15,6 @@ Otherwise, if a server miscounts votes or acknowledgements in its second candida
 the statements that have begun it weigh most. One of them should have cleared the count.
 """
 
-from __future__ import annotations
-
 import ast
 import re
 from collections import Counter

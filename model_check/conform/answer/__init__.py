@@ -6,8 +6,6 @@ violations that a base or a baseline has `excused`, and the limits of `availabil
 that breaks the protocol gets the answer of `failure`. `left_out` names what an adapter cannot do.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any

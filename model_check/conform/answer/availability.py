@@ -5,8 +5,6 @@ promises to survive that fault, the stall is reported but fails no check. An ans
 for all limits, and a section with the run of each.
 """
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Iterator, Sequence
 from typing import Any

@@ -5,8 +5,6 @@ save time, some occurrences are only *presumed* old, since they resemble an old 
 ``--baseline``, a violation is *accepted* if it matches an entry of the user's file.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator
 from dataclasses import replace

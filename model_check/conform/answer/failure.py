@@ -5,8 +5,6 @@ exits, sends a malformed reply, or answers the same requests in different ways. 
 the last exchange. For nondeterminism, it also has a run that shows it again.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from model_check.explain.commands import adapter_arguments, describe_command

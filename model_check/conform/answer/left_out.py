@@ -4,8 +4,6 @@ An adapter declares the optional parts of the protocol that it provides. Without
 example, no server is ever restarted, and the note lists "restarts".
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 
 from model_check.explain.notes import Note

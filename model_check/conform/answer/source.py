@@ -2,8 +2,6 @@
 known bugs that it matches, and the changed lines that no run has reached.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from itertools import groupby

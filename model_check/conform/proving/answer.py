@@ -5,8 +5,6 @@
 *uncovered* if the proof leaves it out.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 

@@ -5,8 +5,6 @@ A failed proof is no bug yet: the solver's example may be a state that no run re
 of a real cluster gives the verdict `violated`.
 """
 
-from __future__ import annotations
-
 import os
 import shlex
 from collections.abc import Iterator

@@ -4,8 +4,6 @@ The adapter's command may be a shell's, or a wrapper such as ``uv run``. So it i
 started, and `raft_ref.adapter.serve` describes its process in a file.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Sequence

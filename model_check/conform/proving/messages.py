@@ -3,8 +3,6 @@
 A worker runs in the user's Python, so this module imports only the standard library.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from model_check.proof.adapter.result import CodeLine, SizeProof

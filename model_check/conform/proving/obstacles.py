@@ -4,8 +4,6 @@ An *obstacle* is code that the prover refuses, a goal that fails without a real 
 the prover's process. Each has rows for the default output, and a section with all that is known.
 """
 
-from __future__ import annotations
-
 import linecache
 import os
 from collections.abc import Iterator, Mapping, Sequence

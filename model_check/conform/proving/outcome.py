@@ -4,12 +4,10 @@ A feature of the adapter is *uncovered* if the proof leaves it out, such as read
 *allow* that, by its name.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from model_check.conform.proving.messages import WorkerFailure
 from model_check.conform.stepped import SteppedOutcome
@@ -20,7 +18,7 @@ from model_check.stepped.protocol.process import AdapterFailed
 DEFAULT_SIZES = 3, 4, 5
 """Three servers hide bugs in the counting of votes, and only four have a half."""
 
-ProofVerdict: TypeAlias = Literal["proved", "violated", "unknown"]
+type ProofVerdict = Literal["proved", "violated", "unknown"]
 
 
 def feature_key(name: str) -> str:

@@ -3,8 +3,6 @@
 A *worker* is a process of the user's Python in which the prover runs the adapter's code.
 """
 
-from __future__ import annotations
-
 import json
 import signal
 import subprocess

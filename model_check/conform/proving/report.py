@@ -1,7 +1,5 @@
 """The JSON report of ``raft-ref prove`` on a user's Raft."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any, Literal
 

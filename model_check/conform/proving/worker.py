@@ -4,8 +4,6 @@
 thread ends the process if a call of that code does not return, or if raft-ref itself is gone.
 """
 
-from __future__ import annotations
-
 import faulthandler
 import json
 import os

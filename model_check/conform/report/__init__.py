@@ -6,8 +6,6 @@ and `failure` about an adapter that has failed. `parts` has what several of them
 The docstrings of the classes and their fields become the descriptions in the JSON schemas.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from msgspec import structs

@@ -1,7 +1,5 @@
 """The JSON report on an adapter that has failed."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Annotated, Literal
 

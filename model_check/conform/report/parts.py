@@ -5,8 +5,6 @@ The docstrings of the classes and their fields become the descriptions in the JS
 the build before a change.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from typing import Annotated
 

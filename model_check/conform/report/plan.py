@@ -5,8 +5,6 @@ every step the checker chooses. The report extends what `model_check.plan.report
 and ``conform`` alike. The docstrings of its classes and fields go into the JSON schema.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from functools import partial

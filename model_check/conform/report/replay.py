@@ -4,8 +4,6 @@ They say how far the run got, and what it violated. `ScheduleReport` is for a ru
 JSON, and `PlayedScheduleReport` for one in the text format, whose lines may state expectations.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Literal
 

@@ -1,7 +1,5 @@
 """The JSON reports of ``raft-ref conform explore`` and ``raft-ref conform play``."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Annotated, Literal
 

@@ -5,8 +5,6 @@ for each presumed bug, with the one run that shows it best. The docstrings of th
 fields become the descriptions in the JSON schema.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Literal
 

@@ -5,8 +5,6 @@ moments a caption or an exercise with ``say``. The real Raft takes the steps. Se
 ``story.send(1, "23")`` delivers the latest message of S1 to S2 and to S3.
 """
 
-from __future__ import annotations
-
 from model_check.explorer.scenarios.scenario import scenario
 from model_check.explorer.stories import Story
 

@@ -5,8 +5,6 @@ exercise with ``say``. Its decorator has the title, and turns the extension on. 
 ``"23"`` means S2 and S3.
 """
 
-from __future__ import annotations
-
 from model_check.explorer.scenarios.scenario import scenario
 from model_check.explorer.stories import Story
 

@@ -5,8 +5,6 @@ exercise with ``say``. Servers are digits. The configuration ``"12"`` has the vo
 ``"12plus3"`` also the learner S3, and ``"12to23"`` is joint.
 """
 
-from __future__ import annotations
-
 from model_check.explorer.scenarios.scenario import scenario
 from model_check.explorer.stories import Story
 

@@ -5,8 +5,6 @@ list of *moves*, its actions, and each caption is stored under the moves that le
 *address* is the URL that opens the run at one of these moments.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from functools import cached_property

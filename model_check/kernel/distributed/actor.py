@@ -6,8 +6,6 @@ Each state belongs to one worker, by its hash; those of a worker are its *partit
 in a `Parcel` each, and stores the new rows among those that it gets.
 """
 
-from __future__ import annotations
-
 import socket
 import time
 from collections.abc import Callable, Sequence
@@ -18,7 +16,6 @@ from typing import Any, NamedTuple
 import numpy as np
 import ray
 
-from model_check.kernel.contracts import T
 from model_check.kernel.distributed.increments import TableIncrement, TableReplica
 from model_check.kernel.engine.ancestors import TargetRows
 from model_check.kernel.engine.buffers import worker_buffers
@@ -84,7 +81,7 @@ class PartitionActor:
         self._room = StorageBudget(replace(budget, max_memory=memory))
         (self._partition,) = self._room.partitions(setup.group.nodes + 1, 1, setup.owners)
 
-    def call(self, method: Callable[..., T], *arguments: object) -> T:
+    def call[T](self, method: Callable[..., T], *arguments: object) -> T:
         """Call a method of the partition."""
         writable = (each.copy() if isinstance(each, np.ndarray) else each for each in arguments)
         return method(self._partition, *writable)

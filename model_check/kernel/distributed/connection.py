@@ -4,8 +4,6 @@ Ray can crash the process if an interrupt arrives while it is imported, connects
 So all that may take long is left to `launcher`, and the short rest defers interrupts.
 """
 
-from __future__ import annotations
-
 import json
 import logging
 import os

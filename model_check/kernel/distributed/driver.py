@@ -6,8 +6,6 @@ states. In each *superstep*, the driver sends all actors the new entries of the 
 has them expand a batch, and tells each where to fetch the successors that it owns.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from typing import Any, cast
@@ -15,7 +13,6 @@ from typing import Any, cast
 import numpy as np
 import ray
 
-from model_check.kernel.contracts import T
 from model_check.kernel.distributed.actor import PartitionActor, StoredBatch
 from model_check.kernel.distributed.connection import answers, end_actors, processors, start_actors
 from model_check.kernel.distributed.increments import TablePublisher
@@ -67,7 +64,7 @@ class RemotePartition(StoredStates):
     def reindex(self) -> None:
         self._call(StatePartition.reindex)
 
-    def _call(self, method: Callable[..., T], *arguments: object) -> T:
+    def _call[T](self, method: Callable[..., T], *arguments: object) -> T:
         return cast(T, answers([self._actor.call.remote(method, *arguments)])[0])
 
 

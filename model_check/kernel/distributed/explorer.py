@@ -4,9 +4,7 @@
 A lost worker takes its states with it, so the search is then resumed from its last checkpoint.
 """
 
-from __future__ import annotations
-
-from collections.abc import Callable
+from collections.abc import Callable, Hashable
 from dataclasses import replace
 
 from model_check.kernel.checkpoints import read_manifest
@@ -14,11 +12,8 @@ from model_check.kernel.distributed.connection import connected, processors
 from model_check.kernel.engine import explorer
 from model_check.kernel.engine.search import EngineOptions
 from model_check.kernel.explore import UNLIMITED, Budget, Exploration, Figures, ignore
-from model_check.kernel.network import Q
-from model_check.kernel.node import M
 from model_check.kernel.system import System
 from model_check.support.worker_processes import LOSS
-from spec.property_forms import E, H, O, S
 
 BATCH_FACTOR = 8
 """Batches are larger than those of threads, since each superstep costs some remote calls."""
@@ -26,7 +21,7 @@ MOST_ATTEMPTS = 5
 """How often a search is resumed from the same checkpoint: it may itself be what kills workers."""
 
 
-def explore(
+def explore[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hashable, H: Hashable](
     system: System[S, E, O, M, Q, H],
     budget: Budget = UNLIMITED,
     options: EngineOptions = explorer.DEFAULT,
@@ -50,7 +45,7 @@ def explore(
     return found
 
 
-def _explore_resuming(
+def _explore_resuming[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hashable, H: Hashable](
     system: System[S, E, O, M, Q, H],
     budget: Budget,
     options: EngineOptions,

@@ -9,10 +9,8 @@ only grows at its end, and the new keys of `received` are the misses that were j
 the others, the driver keeps a copy, and sends the difference to that.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple
 
 import numpy as np
 import numpy.typing as npt
@@ -26,7 +24,7 @@ from model_check.kernel.engine.layout import (
     LabellingTables,
 )
 
-_Array: TypeAlias = npt.NDArray[Any]
+type _Array = npt.NDArray[Any]
 
 _NESTED = {"symmetry": LabellingTables, "group": GroupTables}
 _APPEND_ONLY = frozenset(
@@ -43,7 +41,7 @@ class ArrayChange(NamedTuple):
     values: _Array
 
 
-TableIncrement: TypeAlias = dict[str, ArrayChange]
+type TableIncrement = dict[str, ArrayChange]
 """The changes to the tables, by table name."""
 
 

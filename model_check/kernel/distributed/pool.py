@@ -5,8 +5,6 @@ in place of a local pool, the same code spreads them over several machines. A ca
 lost is repeated.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import CancelledError, Executor, Future, ThreadPoolExecutor
 from contextlib import contextmanager
@@ -15,7 +13,6 @@ from queue import SimpleQueue
 from threading import Event
 from typing import Any, cast
 
-from model_check.kernel.contracts import T
 from model_check.kernel.distributed.connection import (
     answers,
     connected,
@@ -54,7 +51,7 @@ class _CallingActor:
         if initializer is not None:
             initializer()
 
-    def call(self, function: Callable[[], T]) -> T:
+    def call[T](self, function: Callable[[], T]) -> T:
         return function()
 
 
@@ -70,7 +67,7 @@ class ActorExecutor(Executor):
         for actor in actors:
             self._idle.put(actor)
 
-    def submit(self, fn: Callable[..., T], /, *args: Any, **kwargs: Any) -> Future[T]:
+    def submit[T](self, fn: Callable[..., T], /, *args: Any, **kwargs: Any) -> Future[T]:
         """Have ``fn`` called on the cluster."""
         return self._waiting.submit(self._call, partial(fn, *args, **kwargs))
 
@@ -81,7 +78,7 @@ class ActorExecutor(Executor):
             self._waiting.shutdown(cancel_futures=True)
             end_actors(self._actors)
 
-    def _call(self, function: Callable[[], T]) -> T:
+    def _call[T](self, function: Callable[[], T]) -> T:
         actor = self._idle.get()
         try:
             return cast(T, answers([actor.call.remote(function)], self._require_open)[0])

@@ -10,8 +10,6 @@ most one node, and few rows agree with a target in all the others. A Bloom filte
 function selects these. It only saves work: successors are compared with the targets in full.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import NamedTuple
 

@@ -6,21 +6,16 @@ grow as the search goes on. So Python adds entries to a `GrowingArray` or a `Loo
 their current arrays to each compiled call.
 """
 
-from __future__ import annotations
-
 import zlib
 from collections.abc import Sequence
-from typing import Generic, TypeVar
 
 import numpy as np
 import numpy.typing as npt
 
 from model_check.kernel.engine.compiled import EMPTY_KEY, UNKNOWN, Int32s, Int64s, UInt64s, put_all
 
-Whole = TypeVar("Whole", np.int32, np.int64)
 
-
-class GrowingArray(Generic[Whole]):
+class GrowingArray[Whole: (np.int32, np.int64)]:
     """An array of numbers, or of rows of numbers, that grows along its first axis."""
 
     def __init__(self, width: int | None, dtype: type[Whole]) -> None:

@@ -9,10 +9,8 @@ An *outbox* is the messages that one node has in flight, and an *inbox* is those
 receiver can get. An *image* of a value is that value with the nodes renamed (`symmetry`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterator
-from typing import Any, Generic
+from typing import Any
 
 import numpy as np
 
@@ -26,12 +24,11 @@ from model_check.kernel.engine.steps import Effect, Effects, Steps
 from model_check.kernel.engine.symmetry import mapped
 from model_check.kernel.engine.values import Number, Values
 from model_check.kernel.interning import Numbering
-from model_check.kernel.network import Addressed, Q
-from model_check.kernel.node import M
-from spec.property_forms import E, H, NodeNumber, O, S
+from model_check.kernel.network import Addressed
+from spec.property_forms import NodeNumber
 
 
-class BaseColumns(Generic[S, E, O, M, Q, H]):
+class BaseColumns[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hashable, H: Hashable]:
     """The growing arrays behind `BaseTables`. `tables` matches attributes to its fields by name,
     without the leading underscore."""
 

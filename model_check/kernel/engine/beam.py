@@ -10,8 +10,6 @@ is new over what seems close to the goal is the idea of J. Lehman and K. O. Stan
 Objectives", 2011.)
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from model_check.kernel.engine.compiled import Int32s, Int64s

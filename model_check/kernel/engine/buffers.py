@@ -6,8 +6,6 @@ table entries that it has lacked. `layout.Buffers` describes each array. Their s
 symmetry *group*, the renamings of nodes and values under which states count as equal.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import numpy as np

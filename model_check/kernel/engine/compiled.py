@@ -5,28 +5,24 @@ GIL, no reference counts, and a cache on disk. All arithmetic is on 64-bit integ
 open addressing with linear probing.
 """
 
-from __future__ import annotations
-
 import atexit
 import os
 import shutil
 import tempfile
 from collections.abc import Callable
-from typing import Any, TypeAlias, TypeVar, cast
+from typing import Any, Protocol, cast
 
 import numba
 import numpy as np
 import numpy.typing as npt
 
-Function = TypeVar("Function", bound=Callable[..., object])
+type Int32s = npt.NDArray[np.int32]
+type Int64s = npt.NDArray[np.int64]
+type UInt8s = npt.NDArray[np.uint8]
+type UInt32s = npt.NDArray[np.uint32]
+type UInt64s = npt.NDArray[np.uint64]
 
-Int32s: TypeAlias = npt.NDArray[np.int32]
-Int64s: TypeAlias = npt.NDArray[np.int64]
-UInt8s: TypeAlias = npt.NDArray[np.uint8]
-UInt32s: TypeAlias = npt.NDArray[np.uint32]
-UInt64s: TypeAlias = npt.NDArray[np.uint64]
-
-Bits: TypeAlias = np.uint64
+type Bits = np.uint64
 """An unsigned 64-bit number. An operation on one of these and a signed number gives a float."""
 
 # These constants are numpy integers, since numba compiles a function anew for each plain integer
@@ -42,7 +38,7 @@ FUNCTIONS: list[Any] = []
 """The compiled functions that Python can call, as numba's dispatchers."""
 
 
-def compiled(function: Function) -> Function:
+def compiled[Function: Callable[..., object]](function: Function) -> Function:
     """Compile ``function`` on its first call, and cache the result on disk.
 
     Numba compiles anew when the file of ``function`` changes, but not when the file of a function
@@ -54,7 +50,7 @@ def compiled(function: Function) -> Function:
     return _cached(function, **_OPTIONS)
 
 
-def inlined(function: Function) -> Function:
+def inlined[Function: Callable[..., object]](function: Function) -> Function:
     """Compile ``function`` into each of its callers, since passing all the tables is expensive.
 
     Python must not call it. The code that would unpack the tables from Python's objects takes
@@ -63,16 +59,22 @@ def inlined(function: Function) -> Function:
     return _njit(**_OPTIONS, forceinline=True, no_cpython_wrapper=True)(function)
 
 
-def compiled_and_inlined(function: Function) -> Function:
+def compiled_and_inlined[Function: Callable[..., object]](function: Function) -> Function:
     """Combine `compiled` and `inlined`, for a function that both Python and compiled code call."""
     return _cached(function, **_OPTIONS, forceinline=True)
 
 
 _OPTIONS = {"nogil": True, "_nrt": False, "no_cfunc_wrapper": True}
-_njit = cast("Callable[..., Callable[[Function], Function]]", numba.njit)
 
 
-def _cached(function: Function, **options: bool) -> Function:
+class _Decorator(Protocol):
+    def __call__[Function](self, function: Function, /) -> Function: ...
+
+
+_njit = cast("Callable[..., _Decorator]", numba.njit)
+
+
+def _cached[Function: Callable[..., object]](function: Function, **options: bool) -> Function:
     """Compile ``function`` with a cache beside its file or in the user's cache directory.
 
     If neither is writable, the cache only lasts for this process and its children.

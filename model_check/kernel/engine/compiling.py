@@ -5,12 +5,10 @@ Numba compiles a function for the types of its arguments. So the functions are c
 exploration, and by growing tables that have room enough.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import AbstractContextManager
 from dataclasses import dataclass
-from typing import TypeVar, cast
+from typing import cast
 
 import numpy as np
 
@@ -24,8 +22,6 @@ from model_check.kernel.network import Replayable
 from model_check.kernel.node import Node, Outcome
 from model_check.kernel.system import System
 from spec.property_forms import Renaming
-
-T = TypeVar("T")
 
 
 def main() -> None:
@@ -118,7 +114,7 @@ class _Greeters(Node[int, object, object, _Greeting]):
         """The two nodes are interchangeable."""
         return Renaming.all_of(self.count)
 
-    def rename(self, value: T, renaming: Renaming) -> T:
+    def rename[T](self, value: T, renaming: Renaming) -> T:
         """Only greetings contain names."""
         if isinstance(value, _Greeting):
             names = renaming.node(value.source), renaming.node(value.destination)

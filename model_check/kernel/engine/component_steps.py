@@ -8,8 +8,6 @@ Effects come from the *base tables*, which Python fills. If those lack an entry,
 a *base miss*, and is called again later. `layout` describes all tables.
 """
 
-from __future__ import annotations
-
 from model_check.kernel.engine.compiled import (
     UNKNOWN,
     ZERO,

@@ -11,8 +11,6 @@ does not count. Missing entries of `DerivedTables` are requested again once the 
 filled. The functions write without checking for room: see `BaseColumns.slack`.
 """
 
-from __future__ import annotations
-
 from model_check.kernel.engine.compiled import (
     UNKNOWN,
     ZERO,

@@ -8,8 +8,6 @@ turn it into. With few renamings, `derive_images` stores all. With many, `labell
 `derived` calls these functions. If Python has not yet supplied a value, they record a *miss*.
 """
 
-from __future__ import annotations
-
 from model_check.kernel.engine.compiled import UNKNOWN, ZERO, Int64s, inlined, wide
 from model_check.kernel.engine.component_steps import component_of, record_miss
 from model_check.kernel.engine.layout import (

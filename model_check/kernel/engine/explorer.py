@@ -5,9 +5,7 @@ the system turns out not to be symmetric, the search begins again without that r
 of states and transitions are those of the reference engine, whatever the number of workers.
 """
 
-from __future__ import annotations
-
-from collections.abc import Callable
+from collections.abc import Callable, Hashable
 from contextlib import AbstractContextManager, nullcontext
 from dataclasses import asdict, replace
 from itertools import islice
@@ -27,12 +25,9 @@ from model_check.kernel.explore import (
     Figures,
     ignore,
 )
-from model_check.kernel.network import Q
-from model_check.kernel.node import M
 from model_check.kernel.system import System
 from model_check.support.deadline import Deadline
 from model_check.support.worker_processes import LOSS, WorkerLost
-from spec.property_forms import E, H, O, S
 
 MOST_NODES = 255
 """So that two nodes fit in one number: see `component_steps.node_pair`."""
@@ -44,7 +39,7 @@ time in proportion to it."""
 DEFAULT = EngineOptions()
 
 
-def explore(
+def explore[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hashable, H: Hashable](
     system: System[S, E, O, M, Q, H],
     budget: Budget = UNLIMITED,
     options: EngineOptions = DEFAULT,
@@ -89,7 +84,7 @@ def _opened(options: EngineOptions) -> AbstractContextManager[CheckpointDirector
     return opened(options.checkpoints, subject | {"the version of the explorer": source_stamp()})
 
 
-def _explore(
+def _explore[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hashable, H: Hashable](
     system: System[S, E, O, M, Q, H],
     budget: Budget,
     options: EngineOptions,
@@ -123,7 +118,7 @@ def _explore(
     return search.run()
 
 
-def _group(
+def _group[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hashable, H: Hashable](
     system: System[S, E, O, M, Q, H], options: EngineOptions, deadline: Deadline
 ) -> RenamingGroup:
     """The symmetry group to use.

@@ -5,21 +5,17 @@ A search stores states breadth-first, so the run to that state is a shortest one
 `model_check.raft.cover` uses this to make a few short runs that together take every step.
 """
 
-from __future__ import annotations
-
-from collections.abc import Iterator
+from collections.abc import Hashable, Iterator
 from itertools import product
-from typing import Generic, NamedTuple
+from typing import NamedTuple
 
 import numpy as np
 
 from model_check.kernel.engine.search import CompiledSearch
-from model_check.kernel.network import Q
-from model_check.kernel.node import M
-from spec.property_forms import E, H, NodeNumber, O, S
+from spec.property_forms import NodeNumber
 
 
-class FirstUse(NamedTuple, Generic[S, M]):
+class FirstUse[S: Hashable, M: Hashable](NamedTuple):
     """The first stored state in which a node has a given local state and can receive
     ``message``."""
 
@@ -31,7 +27,9 @@ class FirstUse(NamedTuple, Generic[S, M]):
     """None for the events of the environment."""
 
 
-def first_uses(search: CompiledSearch[S, E, O, M, Q, H]) -> Iterator[FirstUse[S, M]]:
+def first_uses[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hashable, H: Hashable](
+    search: CompiledSearch[S, E, O, M, Q, H],
+) -> Iterator[FirstUse[S, M]]:
     """The first uses in a search that has run with one worker, in no particular order.
 
     With symmetry reduction, each of them also represents its renamings.

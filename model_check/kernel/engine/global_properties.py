@@ -6,25 +6,19 @@ could hold its results. So `search` has each newly stored state decoded and chec
 Of several violations, that with the lowest *rank* is reported.
 """
 
-from __future__ import annotations
-
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Hashable, Iterable, Sequence
 from dataclasses import dataclass
-from typing import Generic
 
 import numpy as np
 
 from model_check.kernel.engine.position import SearchPosition
 from model_check.kernel.engine.storage import StoredStates
 from model_check.kernel.engine.tables import Tables
-from model_check.kernel.network import Q
-from model_check.kernel.node import M
 from model_check.kernel.system import System
-from spec.property_forms import E, H, O, S
 
 
 @dataclass(frozen=True)
-class GlobalChecks(Generic[S, E, O, M, Q, H]):
+class GlobalChecks[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hashable, H: Hashable]:
     """Checks the global properties of ``system`` on stored states."""
 
     system: System[S, E, O, M, Q, H]

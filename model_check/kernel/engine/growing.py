@@ -5,8 +5,6 @@ checking for room. So `tables` calls `with_room` before it, which copies the arr
 full, and rehashes the hash tables among them.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from model_check.kernel.engine.compiled import EMPTY_KEY, UNKNOWN, Int32s, Int64s, compiled, put_all

@@ -9,8 +9,6 @@ The index is far larger than any cache. So the bucket of a row is prefetched `AH
 turn, and the waits for memory overlap.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import numpy as np

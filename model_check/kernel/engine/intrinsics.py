@@ -5,8 +5,6 @@ They prefetch a cache line, compare 16 bytes at once, and find the lowest set bi
 probes its buckets with them. Each is written in LLVM's IR, and so works on every processor.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, cast
 

@@ -12,8 +12,6 @@ its messages in flight, and then the memory of the properties. An *entry* is one
 component. A miss is a kind and a key of two numbers, ``high`` and ``low``. `layout` has all tables.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from model_check.kernel.engine.compiled import (

@@ -17,8 +17,6 @@ misses. So these functions record a miss and continue, to find more in one pass;
 only if `LabellingBuffers.missed` has not changed.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from model_check.kernel.engine.compiled import UNKNOWN, ZERO, Int32s, compiled, inlined, mix, wide

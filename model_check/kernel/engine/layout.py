@@ -21,8 +21,6 @@ next. A *fact* is what the properties remember of a step, in their *memory*, and
 they compare of two nodes. A *miss* is a lookup of an entry that is not computed yet.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple, cast
 
 import numpy as np

@@ -4,8 +4,6 @@ The rows of a partition are one sequence of bits in 64-bit words, the lowest bit
 are unsigned here, since numba tests every signed index for being negative.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import numpy as np

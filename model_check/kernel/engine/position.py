@@ -5,8 +5,6 @@ stores its own *partition* of the states, in the order in which they were found.
 is its index there, so a level of the search is one range of places in each partition.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from copy import copy
 from dataclasses import dataclass, field, fields

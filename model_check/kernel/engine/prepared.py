@@ -6,8 +6,6 @@ It also leaves a marker there, whose name depends on the sources and the machine
 for the current ones exists, there is nothing to do.
 """
 
-from __future__ import annotations
-
 import hashlib
 import os
 import subprocess

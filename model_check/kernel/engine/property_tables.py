@@ -6,19 +6,14 @@ pairs compares a *view* of each of two nodes: are these two a violation? `tables
 once, by the numbers of the values. The answer has the *rank* of the violated property, if any.
 """
 
-from __future__ import annotations
-
-from typing import Generic
+from collections.abc import Hashable
 
 from model_check.kernel.contracts import ContractError
 from model_check.kernel.engine.values import Alternatives, Number, Values
 from model_check.kernel.explore import AsymmetryError
-from model_check.kernel.network import Q
-from model_check.kernel.node import M
-from spec.property_forms import E, H, O, S
 
 
-class PropertyTables(Generic[S, E, O, M, Q, H]):
+class PropertyTables[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hashable, H: Hashable]:
     """The answers of the monitor about the numbered ``values``.
 
     Raises:

@@ -15,13 +15,10 @@ later time, even after an interrupt in the middle of a batch. A resumed search t
 batches in the same order, so even reduced figures and counterexamples are the same.
 """
 
-from __future__ import annotations
-
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterator, Sequence
 from dataclasses import asdict, dataclass
 from pathlib import Path
-from typing import Generic
 
 import msgspec
 import numpy as np
@@ -39,9 +36,6 @@ from model_check.kernel.engine.position import SearchPosition
 from model_check.kernel.engine.storage import CHUNK, StoredStates
 from model_check.kernel.engine.tables import Tables, packed_misses, unpacked_misses
 from model_check.kernel.explore import Figures
-from model_check.kernel.network import Q
-from model_check.kernel.node import M
-from spec.property_forms import E, H, O, S
 
 JOURNAL = "journal.bin"
 STATES = "states-{}.bin"
@@ -102,7 +96,7 @@ def load_partition(
     partition.reindex()
 
 
-class Checkpointer(Generic[S, E, O, M, Q, H]):
+class Checkpointer[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hashable, H: Hashable]:
     """Saves and restores the search that has these tables and partitions."""
 
     def __init__(

@@ -8,8 +8,6 @@ into an *image* of it, and all images form its *orbit*. Only one row of each orb
 A *miss* says that a table lacks an entry. Python fills it in, and the row is tried again.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from model_check.kernel.engine.compiled import (

@@ -5,10 +5,7 @@ follows the parents back to the initial state. It then goes forward on the syste
 and picks at each state an action that leads to the next row.
 """
 
-from __future__ import annotations
-
-from collections.abc import Iterable, Sequence
-from typing import Generic
+from collections.abc import Hashable, Iterable, Sequence
 
 from model_check.kernel.actions import Action, Deliver
 from model_check.kernel.engine.compiled import Int32s
@@ -17,19 +14,18 @@ from model_check.kernel.engine.storage import StoredStates
 from model_check.kernel.engine.tables import Tables
 from model_check.kernel.explore import require_first
 from model_check.kernel.monitor import Violation
-from model_check.kernel.network import Q
-from model_check.kernel.node import M
 from model_check.kernel.system import State, Successor, System
-from spec.property_forms import E, H, O, S
 
 
-def deliveries_first(steps: Iterable[Successor[E, M, S, Q, H]]) -> list[Successor[E, M, S, Q, H]]:
+def deliveries_first[E: Hashable, M: Hashable, S: Hashable, Q: Hashable, H: Hashable](
+    steps: Iterable[Successor[E, M, S, Q, H]],
+) -> list[Successor[E, M, S, Q, H]]:
     """``steps`` with the deliveries first. A run is easier to read if one exchange of messages ends
     before the next one begins."""
     return sorted(steps, key=lambda step: not isinstance(step[0], Deliver))
 
 
-class Runs(Generic[S, E, O, M, Q, H]):
+class Runs[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hashable, H: Hashable]:
     """Reconstructs the runs that lead to the states in ``partitions``."""
 
     def __init__(

@@ -10,12 +10,9 @@ on demand: a lookup without an entry is a *miss*. A violation is recorded as the
 property, the lowest of which is reported. A *beam* search expands only some states of each level.
 """
 
-from __future__ import annotations
-
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Hashable
 from dataclasses import dataclass
-from typing import Generic
 
 import numpy as np
 
@@ -43,14 +40,11 @@ from model_check.kernel.explore import (
     verdict,
 )
 from model_check.kernel.forgetting import DropPolicy
-from model_check.kernel.network import Q
-from model_check.kernel.node import M
 from model_check.kernel.system import System
 from model_check.support.garbage import without_garbage_collection
 from model_check.support.machine import cores
 from model_check.support.stop_reason import StopReason, out_of_states
 from model_check.support.worker_processes import LOSS, WorkerLost
-from spec.property_forms import E, H, O, S
 
 BATCH = 1 << 14
 """The number of rows that a worker expands before the successors are stored."""
@@ -95,7 +89,7 @@ class EngineOptions:
             raise ValueError(f"workers must be at least 1, not {self.workers}")
 
 
-class CompiledSearch(Generic[S, E, O, M, Q, H]):
+class CompiledSearch[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hashable, H: Hashable]:
     """One exploration.
 
     A state has a number, which is its place in its partition times the number of partitions, plus
@@ -218,7 +212,7 @@ class CompiledSearch(Generic[S, E, O, M, Q, H]):
             found.append(np.concatenate(parts))
             targets = self.tables.targets(found[-1])
             parts = []
-            level = list(map(range, starts[before], starts[before + 1]))
+            level = list(map(range, starts[before], starts[before + 1], strict=False))
             step = BATCHES_BACK * self._batch
             for done in range(0, max(map(len, level)), step):
                 self._deadline.check()
@@ -309,7 +303,7 @@ class CompiledSearch(Generic[S, E, O, M, Q, H]):
         """The states of the current level to expand, by partition."""
         at = self._at
         beam = self._options.beam
-        level: list[range | Int64s] = list(map(range, at.first, at.end))
+        level: list[range | Int64s] = list(map(range, at.first, at.end, strict=False))
         if beam is None:
             return level
         # Each partition's share of the width, rounded up.

@@ -9,11 +9,9 @@ Symmetry reduction is sound only if a step is the same under every renaming of t
 verified here, by also computing the renamed steps, its *images*.
 """
 
-from __future__ import annotations
-
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Hashable, Iterator
 from graphlib import CycleError, TopologicalSorter
-from typing import Generic, NamedTuple, TypeAlias
+from typing import NamedTuple
 
 import numpy as np
 
@@ -24,10 +22,8 @@ from model_check.kernel.engine.values import Alternatives, Number, Values
 from model_check.kernel.explore import AsymmetryError, UnsoundReductionError
 from model_check.kernel.forgetting import Claim, DropPolicy, Forgetting
 from model_check.kernel.interning import Memo
-from model_check.kernel.network import Q
-from model_check.kernel.node import M
 from model_check.kernel.system import LocalStep
-from spec.property_forms import E, H, NodeNumber, O, S
+from spec.property_forms import NodeNumber
 
 SOME_FACT = -1
 """A placeholder for any fact, so that effects can be compared regardless of their facts."""
@@ -54,12 +50,12 @@ class Effect(NamedTuple):
     """Whether the step may be taken first: see `layout.EAGER`."""
 
 
-Effects: TypeAlias = tuple[Effect, ...]
+type Effects = tuple[Effect, ...]
 """The effects of all outcomes of an event. Equal ones are kept, since each is a transition of its
 own. They are sorted, since the order in which a node lists its outcomes has no meaning."""
 
 
-class Steps(Generic[S, E, O, M, Q, H]):
+class Steps[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hashable, H: Hashable]:
     """The effects of local steps on the numbered ``values``, computed when they are looked up.
 
     Raises:
@@ -300,10 +296,10 @@ class Steps(Generic[S, E, O, M, Q, H]):
                 yield local, effects
 
 
-class CompiledForgetting(Forgetting[Number, S, M]):
+class CompiledForgetting[S: Hashable, M: Hashable](Forgetting[Number, S, M]):
     """`Forgetting` over the numbers of the compiled engine."""
 
-    def __init__(
+    def __init__[E: Hashable, O: Hashable, Q: Hashable, H: Hashable](
         self, values: Values[S, E, O, M, Q, H], steps: Steps[S, E, O, M, Q, H], policy: DropPolicy
     ) -> None:
         super().__init__(values.system, policy)
@@ -343,6 +339,6 @@ class CompiledForgetting(Forgetting[Number, S, M]):
         return claim
 
 
-def _differing(known: dict[E, Effects], again: dict[E, Effects]) -> object:
+def _differing[E: Hashable](known: dict[E, Effects], again: dict[E, Effects]) -> object:
     """An event that only one of the two has, or that has different effects in them."""
     return next(event for event in (*known, *again) if known.get(event) != again.get(event))

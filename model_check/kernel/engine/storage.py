@@ -6,8 +6,6 @@ counterexamples; and a hash index, which tells whether a row is new (`insertion`
 is its position in its partition. `StorageBudget` stops the search before memory or disk runs out.
 """
 
-from __future__ import annotations
-
 import mmap
 import shutil
 import tempfile

@@ -15,8 +15,6 @@ Methods in the Study of Permutation Groups", 1970). For seven nodes and two valu
 identity and 22 transpositions, in the place of 10,080 renamings; `labelling` finds representatives.
 """
 
-from __future__ import annotations
-
 import zlib
 from collections.abc import Callable, Iterable, Sequence
 from typing import NamedTuple

@@ -9,12 +9,10 @@ an entry is lacking. `Tables.fill` computes those. A *row* is a global state as 
 node a *component*, its local state with its messages in flight; and then the properties' memory.
 """
 
-from __future__ import annotations
-
 import zlib
 from collections.abc import Callable, Hashable, Iterator
 from functools import partial
-from typing import Generic, cast
+from typing import cast
 
 import numpy as np
 
@@ -34,13 +32,12 @@ from model_check.kernel.engine.steps import CompiledForgetting, Steps
 from model_check.kernel.engine.symmetry import RenamingGroup
 from model_check.kernel.engine.values import Number, Values
 from model_check.kernel.forgetting import DropPolicy
-from model_check.kernel.network import Network, Q
-from model_check.kernel.node import M
+from model_check.kernel.network import Network
 from model_check.kernel.system import State, System
-from spec.property_forms import E, H, NodeNumber, O, S
+from spec.property_forms import NodeNumber
 
 
-class Tables(Generic[S, E, O, M, Q, H]):
+class Tables[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hashable, H: Hashable]:
     """The tables of ``system``, closed under the renamings in ``group``.
 
     Raises:

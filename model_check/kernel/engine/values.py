@@ -9,11 +9,9 @@ nodes renamed, for symmetry reduction; a *generator* is one of the renamings tha
 (`symmetry`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterable
 from functools import partial
-from typing import Generic, TypeAlias, cast
+from typing import cast
 
 import numpy as np
 
@@ -25,14 +23,14 @@ from model_check.kernel.engine.symmetry import RenamingGroup
 from model_check.kernel.explore import AsymmetryError
 from model_check.kernel.interning import Memo, Numbering
 from model_check.kernel.monitor import Violation
-from model_check.kernel.network import Addressed, Network, Q
-from model_check.kernel.node import ExternalFailure, M, T
+from model_check.kernel.network import Addressed, Network
+from model_check.kernel.node import ExternalFailure
 from model_check.kernel.system import System
-from spec.property_forms import E, H, NodeNumber, O, Renaming, S
+from spec.property_forms import NodeNumber, Renaming
 
-Number: TypeAlias = int
+type Number = int
 
-Alternatives: TypeAlias = tuple[Number, ...]
+type Alternatives = tuple[Number, ...]
 """The facts of all outcomes of an event that differ in nothing but their facts, in ascending order.
 
 Facts cannot be renamed, since no property says how. Instead, the image of a fact is the fact that
@@ -44,7 +42,7 @@ MOST_MILESTONES = 62
 """Sets of milestones are the bits of one 64-bit number."""
 
 
-class Values(Generic[S, E, O, M, Q, H]):
+class Values[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hashable, H: Hashable]:
     """The numbered values of ``system``, and their images under the renamings in ``group``."""
 
     def __init__(self, system: System[S, E, O, M, Q, H], group: RenamingGroup) -> None:
@@ -201,7 +199,7 @@ class Values(Generic[S, E, O, M, Q, H]):
     def _rename_event(self, event: Number, generator: int) -> Number:
         return self.events.number(self._renamed(self.events[event], generator))
 
-    def _renamed(
+    def _renamed[T](
         self, value: T, generator: int, rename: Callable[[T, Renaming], T] | None = None
     ) -> T:
         """The image of a state, event or message, by default under `Node.rename`.

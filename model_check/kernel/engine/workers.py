@@ -9,13 +9,11 @@ one phase before the next begins.
 state is a *row* of numbers, and its *place* is its index in its partition.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterable, Sequence
 from concurrent.futures import ThreadPoolExecutor, wait
 from dataclasses import dataclass
-from typing import Any, NamedTuple, Protocol, TypeAlias, TypeVar
+from typing import Any, NamedTuple, Protocol
 
 import numpy as np
 
@@ -36,9 +34,7 @@ from model_check.kernel.engine.tables import Tables
 from model_check.kernel.explore import Budget, Figures
 from model_check.support.machine import memory_used
 
-A = TypeVar("A")
-T = TypeVar("T")
-AnyTables: TypeAlias = Tables[Any, Any, Any, Any, Any, Any]
+type AnyTables = Tables[Any, Any, Any, Any, Any, Any]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -101,7 +97,7 @@ class SearchWorkers(Protocol):
         """End the workers."""
 
 
-StartWorkers: TypeAlias = Callable[[WorkerSetup, AnyTables, Budget, Figures], SearchWorkers]
+type StartWorkers = Callable[[WorkerSetup, AnyTables, Budget, Figures], SearchWorkers]
 """Starts workers, which add the time of their kernels to the figures."""
 
 
@@ -254,7 +250,7 @@ class ThreadWorkers:
         self._pool.shutdown()
 
 
-def in_parallel(
+def in_parallel[A, T](
     pool: ThreadPoolExecutor, work: Callable[[int, A], T], arguments: Iterable[A]
 ) -> tuple[list[T], float]:
     """Call ``work`` with each argument and its number, and wait for all, even after an interrupt.

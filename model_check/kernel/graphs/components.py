@@ -5,8 +5,6 @@ exactly if each can reach the other. The libraries are imported late, since that
 most searches.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from model_check.kernel.graphs.graph import IntVector, MarkedGraph

@@ -13,8 +13,6 @@ a natural number cannot only fall     ``Streett(request=falls, response=rises)``
 ====================================  ==========================================
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -6,12 +6,9 @@ bits, such as "a message is delivered". `fair_cycles` states its conditions of f
 marks.
 """
 
-from __future__ import annotations
-
 from array import array
 from collections.abc import Callable, Hashable, Iterable
 from dataclasses import dataclass
-from typing import Generic, TypeAlias, TypeVar
 
 import numpy as np
 from numpy.typing import NDArray
@@ -20,10 +17,8 @@ from model_check.kernel.explore import UNLIMITED, Budget
 from model_check.kernel.interning import Numbering
 from model_check.support.stop_reason import StopReason
 
-V = TypeVar("V", bound=Hashable)
-
-IntVector: TypeAlias = NDArray[np.int64]
-BoolVector: TypeAlias = NDArray[np.bool_]
+type IntVector = NDArray[np.int64]
+type BoolVector = NDArray[np.bool_]
 
 MAX_EDGES = 10_000_000
 """The default limit. An edge takes 24 bytes, and a search makes a few copies of it."""
@@ -73,7 +68,7 @@ class MarkedGraph:
 
 
 @dataclass(frozen=True, eq=False)
-class ExploredGraph(Generic[V]):
+class ExploredGraph[V: Hashable]:
     """The reachable states, numbered breadth first from the initial one, and their edges."""
 
     states: Numbering[V]
@@ -92,7 +87,7 @@ class ExploredGraph(Generic[V]):
         return edges[::-1]
 
 
-def explore_graph(
+def explore_graph[V: Hashable](
     initial: V,
     successors: Callable[[V], Iterable[tuple[int, V]]],
     budget: Budget = UNLIMITED,

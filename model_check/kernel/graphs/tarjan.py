@@ -1,7 +1,5 @@
 """Tarjan's algorithm for strongly connected components, compiled, and without recursion."""
 
-from __future__ import annotations
-
 import numpy as np
 from numba import njit
 

@@ -7,11 +7,9 @@ possible from there. Each has its next control state, and a *relation* that says
 links.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterable, Iterator
 from itertools import product
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from model_check.kernel.actions import Deliver, Occur
 from model_check.kernel.interning import Memo
@@ -26,9 +24,9 @@ MOST_SYMBOLIC_NODES = 10
 """The maximum number of nodes. Diagram operations recurse over all links, and must stay within
 Python's recursion limit."""
 
-ControlState: TypeAlias = State[int, int, int]
+type ControlState = State[int, int, int]
 """A state of an interned system with ``()`` in the place of the messages in flight."""
-_StepKey: TypeAlias = tuple[NodeNumber, int, int, int | None]
+type _StepKey = tuple[NodeNumber, int, int, int | None]
 """A node, its state, an event, and the message whose arrival that is."""
 
 

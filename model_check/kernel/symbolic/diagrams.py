@@ -12,24 +12,21 @@ Libraries for binary decision diagrams want their variables and relations encode
 contents of a link and their changes are only discovered during the search.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
-from typing import TypeAlias
 
 from model_check.kernel.interning import Memo, Numbering
 from model_check.kernel.symbolic.links import IDLE, UNCHANGED, ContentSet, LinkChange, LinkContents
 
-Vectors: TypeAlias = int
+type Vectors = int
 """A set of vectors: the number of the first vertex of its diagram."""
 NO_VECTORS: Vectors = 0
 ALL_IDLE: Vectors = 1
 
-Relation: TypeAlias = int
+type Relation = int
 """The id of a step's effect on the network: one `LinkChange` for each link."""
 IDENTITY: Relation = 0
 
-Arcs: TypeAlias = tuple[tuple[Vectors, ContentSet], ...]
+type Arcs = tuple[tuple[Vectors, ContentSet], ...]
 
 CHECK_INTERVAL = 4096
 """New vertices between two checks of the budget."""

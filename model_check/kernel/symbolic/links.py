@@ -6,25 +6,23 @@ computes the *image* of such a set under a step: the contents after its delivery
 and after any losses that may follow. `diagrams` combines the links.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Hashable, Iterable, Iterator
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from model_check.kernel.actions import Lose
 from model_check.kernel.interning import Memo, Numbering
 from model_check.kernel.network import Network
 from spec.property_forms import NodeNumber
 
-ContentSet: TypeAlias = int
+type ContentSet = int
 """A set of contents of one link, with a bit for the number of each."""
 IDLE: ContentSet = 1
 """The link has no messages."""
 LOSS = -1
 """Stands for all losses where the actions of the network are counted by message."""
 
-Losses: TypeAlias = tuple[Lose[int], ...]
+type Losses = tuple[Lose[int], ...]
 
 
 class LinkChange(NamedTuple):

@@ -4,16 +4,13 @@ The search keeps no distances. So a few control states are searched again, bread
 run is read backwards from the layers of that search.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
-from typing import TypeAlias
 
 from model_check.kernel.actions import Action
 from model_check.kernel.symbolic.control import ControlGraph, ControlState, ControlStep
 from model_check.kernel.symbolic.diagrams import ALL_IDLE, NO_VECTORS, DecisionDiagrams, Vectors
 
-StateSets: TypeAlias = Mapping[ControlState, Vectors]
+type StateSets = Mapping[ControlState, Vectors]
 
 
 def run_within(

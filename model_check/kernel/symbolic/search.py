@@ -6,22 +6,19 @@ a whole set to the next control state. If that one's set grows, it is expanded a
 point is reached or a property is violated. The package's docstring says why this is exact.
 """
 
-from __future__ import annotations
-
 import gc
 import time
 from collections import deque
 from collections.abc import Callable, Hashable, Iterator
 from dataclasses import dataclass, field
-from typing import Generic, cast
+from typing import cast
 
 from model_check.kernel.actions import Deliver
 from model_check.kernel.contracts import ContractError
 from model_check.kernel.explore import UNLIMITED, Budget, Exploration, Figures, ignore, verdict
 from model_check.kernel.interning import InternedSystem
 from model_check.kernel.monitor import Violation
-from model_check.kernel.network import Network, Q
-from model_check.kernel.node import M
+from model_check.kernel.network import Network
 from model_check.kernel.symbolic.control import (
     MOST_SYMBOLIC_NODES,
     ControlGraph,
@@ -36,7 +33,6 @@ from model_check.support.deadline import REPLAY_GRACE
 from model_check.support.garbage import without_garbage_collection
 from model_check.support.machine import describe_memory_limit, memory_limit, memory_used
 from model_check.support.stop_reason import out_of_states
-from spec.property_forms import E, H, O, S
 
 SPARE_VERTICES = 1 << 19
 """Unused vertices are freed when there are this many more than twice those last in use."""
@@ -63,7 +59,7 @@ class _StoredControl:
     transitions: int = 0
 
 
-def explore(
+def explore[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hashable, H: Hashable](
     system: System[S, E, O, M, Q, H],
     budget: Budget = UNLIMITED,
     *,
@@ -92,7 +88,7 @@ def explore(
     return found
 
 
-class _SymbolicSearch(Generic[S, E, O, M, Q, H]):
+class _SymbolicSearch[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hashable, H: Hashable]:
     """One exploration."""
 
     def __init__(

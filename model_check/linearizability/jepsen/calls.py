@@ -4,8 +4,6 @@ The order of the events is the order of time, so the number of an event is its t
 Jepsen's ``:index``. The field ``:time`` is taken by several threads, and is not always in order.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Sequence
 from itertools import groupby

@@ -9,8 +9,6 @@ start, needs the whole text at once, and refuses tags such as ``#object`` that i
 {':f': ':cas', ':value': (1, ('a', None))}
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 from typing import Any

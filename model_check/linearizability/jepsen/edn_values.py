@@ -10,8 +10,6 @@ A string is itself, unless it could be taken for such a text: then it keeps its 
 ('a', '":a"')
 """
 
-from __future__ import annotations
-
 import json
 import re
 from contextlib import suppress

@@ -9,15 +9,13 @@ or as the columns of ``history.txt`` or of a log. Each form has its generator he
 A line that seems to be a damaged event is an error, since skipping it could change the verdict.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, field
-from typing import Any, TypeAlias
+from typing import Any
 
 import msgspec
 
@@ -111,7 +109,7 @@ _LOGGED = re.compile(rb"[A-Za-z0-9\x1b]|-- |\[\w")
 """Matches the beginning of a logger's line: a word, a time, a colour or a bracketed tag."""
 _OF_MAP = re.compile(rb":(?:process|type|f|value)\s")
 
-_Layout: TypeAlias = tuple[Callable[[bytes], re.Match[bytes] | None], tuple[int, ...]]
+type _Layout = tuple[Callable[[bytes], re.Match[bytes] | None], tuple[int, ...]]
 
 _LAYOUTS: dict[tuple[str, ...], _Layout] = {}
 """Those that were made so far. The next file mostly has the same."""

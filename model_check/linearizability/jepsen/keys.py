@@ -7,8 +7,6 @@ A *call* is an invocation with its ``:ok``, if any. An *update* is any call that
 *swap* a compare-and-set. A key or a value is *bare* if it stands alone, and not in a pair.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial

@@ -5,8 +5,6 @@ a damaged completion would hide just the wrong answer that it holds. A log has m
 resemble events, and so only those count that follow an unanswered invocation.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Sequence
 

@@ -9,8 +9,6 @@ A history is *independent* if each of its values is a pair of a key and a value,
 ``independent`` workloads.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from typing import Any

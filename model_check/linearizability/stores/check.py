@@ -6,15 +6,13 @@ order that is found. If a key has none, the result has an *impasse*: an order up
 that cannot be explained.
 """
 
-from __future__ import annotations
-
 import time
 from bisect import bisect_left, bisect_right
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Mapping, Sequence
 from functools import cached_property
 from operator import attrgetter
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple
 
 from model_check.linearizability.check import (
     NotLinearizable,
@@ -79,7 +77,7 @@ class RefutedLines(NamedTuple):
         return self.found.impasse.refusals[0].operation.responded
 
 
-StoreVerdict: TypeAlias = OrderedLines | RefutedLines | UndecidedHistory
+type StoreVerdict = OrderedLines | RefutedLines | UndecidedHistory
 
 
 def check_lines(

@@ -9,8 +9,6 @@ Sets of operations are kept as bits. In a state, ``first`` is the first response
 *move* is a list of operations to place next.
 """
 
-from __future__ import annotations
-
 import time
 from bisect import bisect_left, bisect_right
 from collections import Counter

@@ -4,8 +4,6 @@ If every value is written once, these rules leave the search no choice. It then 
 time, as is known to be possible (P. Gibbons and E. Korach, "Testing Shared Memories", 1997).
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable
 

@@ -18,11 +18,9 @@ for a read). `UNSEEN` is a state that no operation observes, and `REFUSED` means
 does not fit. An *optional* operation has no answer, and may never have taken effect.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator
-from typing import Any, TypeAlias
+from typing import Any
 
 from msgspec import Struct
 
@@ -41,9 +39,9 @@ from model_check.linearizability.stores.steps import (
     state_after,
 )
 
-Placement: TypeAlias = tuple[int, Code]
+type Placement = tuple[int, Code]
 """The number of an operation, or its complement if it is skipped, and the state after it."""
-Placed: TypeAlias = "tuple[int, Any] | None"
+type Placed = tuple[int, Any] | None
 """The operations that are placed, as a linked list from the last one."""
 
 

@@ -5,8 +5,6 @@ Each operation is already reduced to the state that it *needs* and the state tha
 each response. An operation without an answer is *optional*: it may never have taken effect.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections import Counter
 from collections.abc import Sequence
@@ -47,7 +45,7 @@ class KeyProblem:
         self.required = len(responded)
         self.begins = [*sorted(invoked[: self.required]), float("inf")]
         """The invocations of the required operations, sorted."""
-        self.is_crowded = any(map(le, self.begins[CROWD:], responded))
+        self.is_crowded = any(map(le, self.begins[CROWD:], responded, strict=False))
         """Whether so many operations overlap that it takes long to go through them at each step."""
         self._distant: list[int] = []
         self._open: dict[int, list[int]] = {}

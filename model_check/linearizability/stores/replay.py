@@ -7,11 +7,9 @@ partial order until no operation can come next, and says why each cannot. A *lin
 from a file.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from typing import Any, TypeAlias
+from typing import Any
 
 from model_check.linearizability.format import (
     AnyOperationLine,
@@ -34,8 +32,8 @@ class LineAction:
         return self.line.action()
 
 
-LineOperation: TypeAlias = ClientOperation[LineAction, Any]
-LineImpasse: TypeAlias = Impasse[LineAction, Any, Any]
+type LineOperation = ClientOperation[LineAction, Any]
+type LineImpasse = Impasse[LineAction, Any, Any]
 
 
 def as_operation(line: AnyOperationLine) -> LineOperation:

@@ -16,8 +16,6 @@ and ``trail``: the next response, the bits of the later and of the optional oper
 placed, the time of the last write, and the states since an operation that nothing has needed yet.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from typing import NamedTuple

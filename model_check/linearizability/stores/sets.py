@@ -5,8 +5,6 @@ Such a set only grows, so the sizes of the reads fix their order, and no backtra
 which elements were lost, repeated or invented. A *line* is one operation from a file.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import Any

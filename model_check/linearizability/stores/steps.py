@@ -13,13 +13,11 @@ An operation of unknown outcome is reduced to what it does if it has an effect. 
 operation can tell apart are one state, `UNSEEN`.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Sequence
 from enum import Enum
 from functools import cache
-from typing import Any, Final, Literal, NamedTuple, TypeAlias
+from typing import Any, Final, Literal, NamedTuple
 
 from model_check.linearizability.format import (
     HELD,
@@ -48,7 +46,7 @@ UNSEEN: Final = _Marker.UNSEEN
 REFUSED: Final = _Marker.REFUSED
 """In place of the state after an operation that would have had another result."""
 
-Code: TypeAlias = Any
+Code = Any
 """A state, a need or a put."""
 
 

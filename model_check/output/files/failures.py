@@ -1,15 +1,10 @@
 """Collects the failures to write outputs, so that none of them hides a verdict."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 from pathlib import Path
 from tempfile import mkdtemp
-from typing import TypeVar
-
-T = TypeVar("T")
 
 _FAILURES: ContextVar[list[str]] = ContextVar("failures")
 
@@ -46,7 +41,7 @@ def cannot_write(path: Path, error: OSError) -> str:
     return f"cannot write {name}: {error.strerror}; choose another path"
 
 
-def kept_in(directory: Path | None, keep: Callable[[Path], T]) -> T:
+def kept_in[T](directory: Path | None, keep: Callable[[Path], T]) -> T:
     """Return the result of ``keep`` for ``directory``. If that is None or cannot be written, use a
     new temporary one: the verdict needs these files.
 

@@ -1,7 +1,5 @@
 """The kinds of outputs, each with the way in which its files have begun in every release."""
 
-from __future__ import annotations
-
 import re
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Writes a file whole or not at all, and only in the place of an earlier output of its kind."""
 
-from __future__ import annotations
-
 import errno
 import os
 import re

@@ -12,8 +12,6 @@ A new breach may also be irrelevant to an old consequence, such as a lost commit
 `AdapterSubject` checks whether the breach survives `shortest_run_to_consequence`.
 """
 
-from __future__ import annotations
-
 from contextlib import closing
 from dataclasses import replace
 from typing import Any

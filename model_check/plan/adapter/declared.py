@@ -7,8 +7,6 @@ events and features that must have an effect before the check may pass. Its subc
 `model_check.plan.adapter.subject.AdapterSubject` runs the searches.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property

@@ -9,12 +9,9 @@ A stall is a finding if progress is owed under the fault, as when the library's 
 documentation promise it, or the base makes progress. Any other stall is a limit of availability.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import chain
 from random import Random
-from typing import TypeAlias
 
 from model_check.encoding.messages import AdapterMessage
 from model_check.findings.availability import AvailabilityLimit
@@ -43,7 +40,7 @@ from model_check.stepped.servers.settings import uniform_settings
 from model_check.support.deadline import Deadline
 from model_check.support.garbage import without_garbage_collection
 
-_Trial: TypeAlias = tuple[AdapterServers, Scenario]
+type _Trial = tuple[AdapterServers, Scenario]
 
 RANDOM = ""
 """In place of the name of a preset: settings that are drawn at random."""

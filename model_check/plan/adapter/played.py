@@ -10,8 +10,6 @@ functions that take its moves on the user's Raft, for example with fast or with 
 is what has happened when a script was played. All runs of a selection form a *campaign*.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterator, Sequence
 

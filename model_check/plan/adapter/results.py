@@ -6,8 +6,6 @@ A `Campaign` (played schedules) or a `Conformance` (an exploration) becomes a `S
 each `ReplayedViolation` a `SearchFinding`.
 """
 
-from __future__ import annotations
-
 from model_check.encoding.messages import AdapterMessage
 from model_check.findings.promises import is_promise
 from model_check.findings.stall import Stall

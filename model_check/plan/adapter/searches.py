@@ -14,8 +14,6 @@ save some of that work: random runs repeat a shorter path to the same fingerprin
 schedules cache their steps. `with_shortcuts` repeats a search without them if the adapter fails.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing, contextmanager
 from dataclasses import dataclass, field, replace

@@ -6,8 +6,6 @@ steps a user's Raft, and what to check. Each search of a check has its own clust
 (`setup_like`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

@@ -6,8 +6,6 @@ run (`model_check.stepped.servers.shortcuts`). That is faster, but wrong if the 
 part of the state, and the adapter then seems to fail.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 

@@ -15,8 +15,6 @@ each search to `AdapterSearches`. The rest of the class has three jobs:
   effort (`shortened_finding`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing, contextmanager
 from dataclasses import dataclass, replace

@@ -5,8 +5,6 @@ fixed list of searches, on it. `core_plan_answer` turns the result into the valu
 text, JUnit and the page are written. It has a *cause* for each presumed bug.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

@@ -5,15 +5,12 @@ a text, such as ``guided`` and ``52,000 steps in 310 runs, with the seed 0``. A 
 empty does not apply to this check.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import groupby
 
 from model_check.findings.controls import describe_noticed
 from model_check.output.answer import Row
 from model_check.output.rows import count
-from model_check.plan.results import CounterexampleT
 from model_check.plan.search import PlannedSearch, RandomRuns, SceneRuns, SimulatedRuns
 from model_check.plan.verdict import PlanResult
 
@@ -21,7 +18,7 @@ SHOWN_SITUATIONS = 3
 """Maximum number of missed kinds of steps that the text lists. The JSON report has all."""
 
 
-def work_rows(result: PlanResult[CounterexampleT]) -> Iterator[Row]:
+def work_rows[CounterexampleT](result: PlanResult[CounterexampleT]) -> Iterator[Row]:
     """Yield what the runs have done, how far each search has come, and what they have reached."""
     runs = random_runs(result)
     guided = f"{result.steps:,} steps in {runs:,} runs, with the seed {result.subject.seed}"
@@ -57,7 +54,7 @@ def work_rows(result: PlanResult[CounterexampleT]) -> Iterator[Row]:
     yield "detection", "" if result.search_findings else str(result.detection)
 
 
-def random_runs(result: PlanResult[CounterexampleT]) -> int:
+def random_runs[CounterexampleT](result: PlanResult[CounterexampleT]) -> int:
     """Return the number of random runs that the searches have made."""
     parts = (it.coverage for it in result.results if is_random(it.search))
     return sum(coverage.runs for coverage in parts if coverage)
@@ -68,13 +65,15 @@ def is_random(search: PlannedSearch) -> bool:
     return isinstance(search, RandomRuns) and not isinstance(search, SceneRuns)
 
 
-def milestone_names(result: PlanResult[CounterexampleT], *, reached: bool) -> list[str]:
+def milestone_names[CounterexampleT](
+    result: PlanResult[CounterexampleT], *, reached: bool
+) -> list[str]:
     """Return the names of the milestones that some run has ``reached``, or that none has."""
     names = (milestone.name for milestone in result.subject.milestones)
     return [name for name in names if (name in result.reached) == reached]
 
 
-def _describe_sizes(result: PlanResult[CounterexampleT]) -> str:
+def _describe_sizes[CounterexampleT](result: PlanResult[CounterexampleT]) -> str:
     """Return the largest cluster, log and batch of the random runs."""
     most = result.extent
     reads = f"{count(most.waiting_reads, 'waiting read')}, " if most.waiting_reads else ""
@@ -115,7 +114,7 @@ def _search_names(searches: Iterable[PlannedSearch]) -> str:
     return ", ".join(parts)
 
 
-def _describe_situations(result: PlanResult[CounterexampleT]) -> str:
+def _describe_situations[CounterexampleT](result: PlanResult[CounterexampleT]) -> str:
     """Return how many kinds of steps occurred, and which of the reference's kinds did not."""
     text = f"{len(result.situations):,} reached"
     missed = result.missed_situations

@@ -5,8 +5,6 @@ The *plan* is the fixed list of searches that ``check`` and ``conform`` run. Mos
 They say which were allowed, and whether one is part of a harmful run after all.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Collection, Iterator
 
@@ -15,12 +13,11 @@ from model_check.explain.deviations import notes_on_deviations
 from model_check.explain.exploration import notes_on_limits
 from model_check.explain.notes import HarmfulDeviationNote, Note, UntestedNote
 from model_check.plan.answer.words import tolerance_headline
-from model_check.plan.results import CounterexampleT
 from model_check.plan.subject import Subject
 from model_check.plan.verdict import PlanResult
 
 
-def plan_notes(result: PlanResult[CounterexampleT]) -> Iterator[Note]:
+def plan_notes[CounterexampleT](result: PlanResult[CounterexampleT]) -> Iterator[Note]:
     """Yield the notes that apply to both ``check`` and ``conform``."""
     unshortened = [finding.names[0] for finding in result.findings if not finding.is_shortened]
     if unshortened:
@@ -51,7 +48,7 @@ def _unshortened_note(violated: list[str]) -> Note:
     return Note(f"{runs} was not shortened to the end, and may have actions that it does not need")
 
 
-def profile_notes(result: PlanResult[CounterexampleT]) -> Iterator[Note]:
+def profile_notes[CounterexampleT](result: PlanResult[CounterexampleT]) -> Iterator[Note]:
     """Yield the allowed deviations, the harmful runs that use any, and which were not asked for."""
     harmful = harmful_rules(result.consequences)
     for cause, consequence in zip(result.causes, result.consequences, strict=True):
@@ -72,7 +69,7 @@ def profile_notes(result: PlanResult[CounterexampleT]) -> Iterator[Note]:
     yield from notes_on_uncombined(result.subject, harmful)
 
 
-def notes_on_uncombined(
+def notes_on_uncombined[CounterexampleT](
     subject: Subject[CounterexampleT], harmful: Collection[str] = ()
 ) -> Iterator[Note]:
     """Yield a note for each finding that is a deviation known to be safe alone, and is reported

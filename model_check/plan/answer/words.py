@@ -5,8 +5,6 @@ their answers from these functions. A *caveat* is a row that weakens the verdict
 that was cut short. A *cause* is one presumed bug, with its findings.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import Any
@@ -17,14 +15,13 @@ from model_check.output.answer import Row, SearchCase
 from model_check.output.rows import count
 from model_check.plan.adapter.subject import AdapterSubject
 from model_check.plan.answer.figures import is_random, random_runs
-from model_check.plan.results import CounterexampleT
 from model_check.plan.search import DEPTHS, ExhaustiveSearch
 from model_check.plan.verdict import PlanResult
 from model_check.simulator.healing.exemptions import REMEDIES
 from model_check.support.caller import for_caller
 
 
-def reason_without_findings(result: PlanResult[CounterexampleT]) -> str:
+def reason_without_findings[CounterexampleT](result: PlanResult[CounterexampleT]) -> str:
     """Return the words that follow the verdict in the headline if there are no findings."""
     if result.inconclusive_reason:
         return result.inconclusive_reason
@@ -49,7 +46,7 @@ def consequence_row(cause: ViolationGroup[Any]) -> Row:
     return "leads to", str(cause.consequence or "")
 
 
-def search_cases(result: PlanResult[CounterexampleT]) -> list[SearchCase]:
+def search_cases[CounterexampleT](result: PlanResult[CounterexampleT]) -> list[SearchCase]:
     """Return each planned search with its time and its causes, or why it was not completed."""
     cause_of = {id(it.counterexample): cause for cause in result.causes for it in cause.findings}
     cases = []
@@ -62,7 +59,7 @@ def search_cases(result: PlanResult[CounterexampleT]) -> list[SearchCase]:
     return cases + [SearchCase(search.name, skipped="not begun") for search in not_begun]
 
 
-def describe_effort(result: PlanResult[CounterexampleT]) -> str:
+def describe_effort[CounterexampleT](result: PlanResult[CounterexampleT]) -> str:
     """Return the end of the row "checked": the amount of work that the headline does not give."""
     parts = [f"{result.steps:,} random steps" if result.steps else ""]
     if result.simulated_steps:
@@ -72,7 +69,7 @@ def describe_effort(result: PlanResult[CounterexampleT]) -> str:
     return "".join(f", {part}" for part in parts if part)
 
 
-def advice_after_pass(result: PlanResult[CounterexampleT]) -> str:
+def advice_after_pass[CounterexampleT](result: PlanResult[CounterexampleT]) -> str:
     """Return how to search more than this plan has."""
     deeper = DEPTHS[DEPTHS.index(result.depth) + 1 :]
     if deeper:
@@ -80,7 +77,7 @@ def advice_after_pass(result: PlanResult[CounterexampleT]) -> str:
     return f"another {for_caller('seed')} tries other runs"
 
 
-def limit_caveats(result: PlanResult[CounterexampleT]) -> Iterator[Row]:
+def limit_caveats[CounterexampleT](result: PlanResult[CounterexampleT]) -> Iterator[Row]:
     """Yield the rows that weaken the verdict: how many mutants such searches find, how large the
     runs were, and each way in which the searches fell short of the plan."""
     if result.subject.why_unsearchable:
@@ -110,7 +107,7 @@ def limit_caveats(result: PlanResult[CounterexampleT]) -> Iterator[Row]:
             yield "not judged", f"progress in {count(number, 'run')}: {reason}"
 
 
-def _detection_caveat(result: PlanResult[CounterexampleT]) -> Row:
+def _detection_caveat[CounterexampleT](result: PlanResult[CounterexampleT]) -> Row:
     """Return the row on how many mutants such searches find. Resized searches count for none."""
     found = len(result.detection.found)
     missed = len(result.detection.missed)
@@ -122,7 +119,7 @@ def _detection_caveat(result: PlanResult[CounterexampleT]) -> Row:
     return "limits", f"not a proof: the same searches catch {caught}"
 
 
-def _other_searches(result: PlanResult[CounterexampleT]) -> Iterator[str]:
+def _other_searches[CounterexampleT](result: PlanResult[CounterexampleT]) -> Iterator[str]:
     """Yield a phrase for the completed exhaustive searches of a core, and a phrase for all other
     completed searches that are not random runs."""
     searches = [search for search in result.completed if not is_random(search.search)]

@@ -4,8 +4,6 @@ Random runs give the first guess of all three. `induction` then hands over each 
 that a symbolic step makes, and gets its shape.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Hashable, Iterator, Mapping
 from dataclasses import replace

@@ -6,8 +6,6 @@ templates that know nothing of the user's code. A candidate that some step break
 the next weaker one, or dropped. Those that are left hold in every reachable state.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from functools import cache, cached_property
 from itertools import combinations, permutations, product

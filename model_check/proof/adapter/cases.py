@@ -5,12 +5,10 @@ basic candidates alone, which are cheap, and seldom weakened. So some of the pat
 from any state with the whole invariant, which `induction` finds out.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterator
 from dataclasses import dataclass
 from functools import cache, lru_cache, partial
-from typing import Any, Generic, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from model_check.proof.adapter.loading import Subject
 from model_check.proof.adapter.names import ServerNames
@@ -30,9 +28,6 @@ from model_check.proof.symbolic.descriptions import (
 from model_check.proof.symbolic.execution import CHANGE_WHILE_SHOWN, RUN, ArbitraryError, Path
 from model_check.proof.symbolic.formulas import Replacer, unknown, unknowns_in
 from model_check.proof.symbolic.heap import built, built_as_input
-
-_Key = TypeVar("_Key")
-_Result = TypeVar("_Result")
 
 COMMAND = OneOf(unknown("command")(), (), may_be_text=True)
 INDEX = Integer(unknown("index")())
@@ -115,15 +110,15 @@ def step_paths(subject: Subject, case: Case, defined: Replacer, assumed: Sym) ->
     return _paths(assumed, step, scope)
 
 
-class Explored(Generic[_Key, _Result]):
+class Explored[KeyT, ResultT]:
     """Results of exploring paths. Each is kept as long as the assumptions that it has needed."""
 
     def __init__(self) -> None:
-        self._results: dict[_Key, tuple[frozenset[Sym], _Result]] = {}
+        self._results: dict[KeyT, tuple[frozenset[Sym], ResultT]] = {}
 
     def result(
-        self, key: _Key, parts: tuple[Sym, ...], explore: Callable[[Sym], _Result]
-    ) -> _Result:
+        self, key: KeyT, parts: tuple[Sym, ...], explore: Callable[[Sym], ResultT]
+    ) -> ResultT:
         """The result of ``explore`` for the conjunction of ``parts``."""
         assumed, given = _joined(parts)
         known = self._results.get(key)

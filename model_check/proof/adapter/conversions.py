@@ -7,8 +7,6 @@
 Each conversion keeps the value as the code sees it, whether or not the guess was right.
 """
 
-from __future__ import annotations
-
 import json
 from collections import defaultdict
 from collections.abc import Hashable, Iterable

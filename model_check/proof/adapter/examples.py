@@ -1,7 +1,5 @@
 """Finds small examples of a path, and gives them as plain data."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from functools import partial
 from types import BuiltinMethodType, MethodType

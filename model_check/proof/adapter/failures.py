@@ -1,7 +1,5 @@
 """Checks the goals of every possible path, and says of those that fail where to look."""
 
-from __future__ import annotations
-
 import ast
 from collections import Counter
 from collections.abc import Iterator

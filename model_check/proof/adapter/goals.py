@@ -5,8 +5,6 @@ translated by the code that does so for raft-ref's own Raft (`model_check.proof.
 only says what their symbols mean in the `views` of an adapter.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from functools import cache, cached_property, partial

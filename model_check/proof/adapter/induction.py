@@ -8,8 +8,6 @@ A message that arrives may be any that was sent, so its shape and its invariant 
 that its sender sends. Besides, it has the facts that `spec.proof.received` proves.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Mapping
 from dataclasses import dataclass, field
 from functools import partial

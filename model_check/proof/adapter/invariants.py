@@ -4,8 +4,6 @@ A candidate is given up only when the solver cannot show that it holds after the
 may break one sooner, and more cheaply.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator
 from itertools import product
 

@@ -6,8 +6,6 @@ value known, or makes it an unknown. A wrong choice costs time or a proof, but n
 `shapes` covers every value that arrives.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter, defaultdict, deque
 from collections.abc import Hashable, Iterable, Iterator

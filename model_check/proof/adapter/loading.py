@@ -4,8 +4,6 @@ The adapter's modules are rewritten as they are imported (`model_check.proof.sym
 so this changes the process for good.
 """
 
-from __future__ import annotations
-
 import builtins
 import os
 import sys
@@ -113,7 +111,7 @@ def served_adapter(arguments: Sequence[str]) -> ServedAdapter:
         with open(os.devnull, encoding="utf-8") as sys.stdin:
             sys.setprofile(note_draw)
             _run_main(arguments)
-    except (_Served, SystemExit):
+    except _Served, SystemExit:
         pass
     finally:
         sys.setprofile(None)

@@ -5,8 +5,6 @@ steps of all servers give the same formulas if the code treats them alike, and t
 only once. Nothing is assumed by that: each server's code is still run.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator, Mapping
 
 from model_check.proof.symbolic.descriptions import Compound, Constant, Description

@@ -1,7 +1,5 @@
 """Proves a user's Python adapter for some sizes of cluster. It needs a process of its own."""
 
-from __future__ import annotations
-
 import gc
 import time
 from collections import Counter

@@ -4,8 +4,6 @@ This is a second line of defence. If a stand-in or a model were wrong about some
 plain run would end otherwise than the symbolic one, and the proof would be refused.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable
 from enum import Enum, auto
 from typing import Any

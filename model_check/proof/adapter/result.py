@@ -6,8 +6,6 @@ example may be a state that no run reaches. The values here are plain data, so t
 the process of the proof.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple

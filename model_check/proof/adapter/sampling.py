@@ -4,8 +4,6 @@ They run the rewritten code on known values. Nothing is proved or reported by th
 `layout` its first guess, and spare the solver the candidates for invariants that are plainly false.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from functools import partial
 from itertools import count

@@ -5,8 +5,6 @@ else, such as the role, the classes and the aliases, is the same in all states o
 *binding* gives each unknown the term that it has in the state that was generalised.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator
 from dataclasses import dataclass, field, replace
 from functools import partial, reduce
@@ -250,7 +248,7 @@ class _Generaliser:
 
     def _of_parts(self, value: Compound, _: Field, place: _Place) -> Compound:
         self._known.add((place.name, value.kind if isinstance(value.kind, type) else None))
-        parts = map(self._of, value.parts, self._places(value, place))
+        parts = map(self._of, value.parts, self._places(value, place), strict=False)
         return replace(value, parts=tuple(parts))
 
     def _of_leaf(self, value: Description, own: Field, place: _Place) -> Description:

@@ -1,7 +1,5 @@
 """Takes one step of a user's server in the symbolic run, as the adapter's process would."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 

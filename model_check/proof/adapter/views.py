@@ -4,8 +4,6 @@ Reading goes one way only. Nothing is ever converted back into the user's object
 `AdapterServer.state` hides stays a part of the proof. Servers are given by their ranks (`names`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, fields, replace
 from typing import Any, NoReturn

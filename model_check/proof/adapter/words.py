@@ -1,7 +1,5 @@
 """Writes a term of the proof as Python would, in the user's own fields."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 

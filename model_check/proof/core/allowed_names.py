@@ -5,8 +5,6 @@ reads fewer of them: the others may serve in annotations, for constants, and in 
 reaches.
 """
 
-from __future__ import annotations
-
 import bisect
 import builtins
 import collections.abc
@@ -14,6 +12,7 @@ import heapq
 import itertools
 import math
 from types import AsyncGeneratorType, CoroutineType, GeneratorType, ModuleType, TracebackType
+from typing import TypeAliasType, TypeVar
 
 
 def _public(module: ModuleType) -> str:
@@ -83,14 +82,16 @@ OF_MACHINERY = _table(
 SPECIAL_VARIABLES = frozenset({"__all__", "__author__", "__version__"})
 SPECIAL_CLASS_VARIABLES = frozenset({"__slots__"})
 
+_LAZY = TypeAliasType, TypeVar
 INTERNALS = frozenset({"format", "format_map", "keywords", "register"}) | {
     name
-    for kind in (GeneratorType, CoroutineType, AsyncGeneratorType, TracebackType)
+    for kind in (GeneratorType, CoroutineType, AsyncGeneratorType, TracebackType, *_LAZY)
     for name in vars(kind)
-    if name.startswith(("gi_", "cr_", "ag_", "tb_"))
+    if name.startswith(("gi_", "cr_", "ag_", "tb_", "evaluate_"))
 }
 """The attributes with ordinary names by which the values of `PURE` give access to any attribute, to
-the arguments of a ``partial``, to the virtual subclasses of a class, or to a frame."""
+the arguments of a ``partial``, to the virtual subclasses of a class, to a frame, or to the code
+of a type."""
 
 READING_METHODS = frozenset(
     {"copy", "count", "get", "index", "items", "keys", "values"}

@@ -5,8 +5,6 @@ ends in one of three ways. All goals are proved, and the answer lists the assump
 breaks a rule (a *breach*), which is the answer's cause. Or some goals stay *open*.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator
 from dataclasses import replace

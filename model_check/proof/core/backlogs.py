@@ -4,8 +4,6 @@ Random runs have few outstanding writes. Here a follower gets many requests, and
 complete one by one. No proof depends on this module.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import suppress
 from itertools import product

@@ -7,14 +7,12 @@ An `InterpretedCall` keeps these beside the real function. Given concrete argume
 proof worthless.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from random import Random
-from typing import Any, TypeAlias
+from typing import Any
 
 from model_check.proof.core.shapes import BEFORE_ENTRIES
 from model_check.proof.interpreter.binders import subterms
@@ -47,7 +45,7 @@ _REFUSED = object()
 _ORDERS = 12
 _SMALL = 24
 
-_Put: TypeAlias = Callable[[Sym, tuple[int, ...], object], None]
+type _Put = Callable[[Sym, tuple[int, ...], object], None]
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,7 +68,7 @@ class InterpretedCall:
         try:
             values = ConcreteValues(valuation_of(self.inputs, arguments))
             return [*map(values.of, self.inputs)] == [*arguments]
-        except (AttributeError, StopIteration, TypeError, ValueError):  # they have other types
+        except AttributeError, StopIteration, TypeError, ValueError:  # they have other types
             return False
 
     def agrees(self, arguments: Sequence[object]) -> bool:

@@ -8,14 +8,12 @@ A goal that is not proved is *open*. That may be a bug, or just too hard for the
 counts as a violation only if `refutation` finds a real run that breaks a rule.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 from itertools import chain, islice
 from time import monotonic
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from model_check.proof.core.cases import InterpretedCase, interpreted
 from model_check.proof.core.contracts import CONTRACTS
@@ -82,7 +80,7 @@ class Figure2Case(NamedTuple):
     by: str = "figure_2.step"
 
 
-AnyCase: TypeAlias = ProofCase | SideCase | Figure2Case
+type AnyCase = ProofCase | SideCase | Figure2Case
 
 
 def prove_case(

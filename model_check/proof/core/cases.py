@@ -9,8 +9,6 @@ With membership changes, a step is too large for that. It is cut into a *head*, 
 event, and *stages*, the functions that follow it; see `stages`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from functools import partial

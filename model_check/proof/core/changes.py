@@ -8,8 +8,6 @@ members.
 The disk is synchronous in such a step; `disks` reduces an asynchronous disk to that case.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import cache, partial
 

@@ -4,8 +4,6 @@
 the cluster: the entry that `Appended` names is the request's, and a refused request is in no log.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

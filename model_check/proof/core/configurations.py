@@ -10,8 +10,6 @@ The proof's goals are written with these functions. They do not call the core's 
 those are being proved.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import cache
 

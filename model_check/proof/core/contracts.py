@@ -8,8 +8,6 @@ solvers. So each function has a *contract*: a formula from `configurations` that
 function is interpreted like any other.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
 from typing import NamedTuple

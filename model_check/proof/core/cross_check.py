@@ -5,8 +5,6 @@ is therefore also run on the `real_steps`. Random steps seldom meet a rare condi
 inputs for the branches of a user's code that they have missed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from typing import NamedTuple

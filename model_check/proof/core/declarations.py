@@ -4,8 +4,6 @@ Every field of a configuration, a state, an event or a message is an unknown of 
 one needs no change here. An output is different: a driver acts on it, and the proof must know how.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import fields, is_dataclass
 from inspect import getattr_static

@@ -14,8 +14,6 @@ it. So the rest is a run with synchronous disks, and has all properties of those
 are left out had no effect, if the driver holds back their other outputs like their messages.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 from functools import partial

@@ -5,8 +5,6 @@ is not proved. So the real step is run with each feature, until a result differs
 If none does in 5,000 random steps, the verdict is ``unknown``.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Iterator
 from dataclasses import MISSING, replace

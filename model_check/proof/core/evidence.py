@@ -8,11 +8,9 @@ Nothing here says how evidence changes. This module only says when each action i
 `spec.proof.decomposition` does, or whenever the action's side conditions hold.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from functools import cache, partial
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple
 
 from model_check.proof.core.scope import READS
 from model_check.proof.core.translation import Meanings, StepTranslation, constants, of_output
@@ -51,7 +49,7 @@ from spec.proof.logic.formulas import And, Expr, constant, is_number, subexpress
 from spec.proof.state import INITIAL, PRE
 from spec.proof.step import ANY_STEP, SymbolicServer
 
-OwnEvidence: TypeAlias = Mapping[str, Callable[..., Sym]]
+type OwnEvidence = Mapping[str, Callable[..., Sym]]
 """The acting server's part of some fields of `ClusterState`, by their names."""
 
 _READS = "read"

@@ -20,8 +20,6 @@ The goals read ghost variables, the *evidence*, which has "last_request" only wi
 - ``asked_...`` describes the leader's further read, for the request of F.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import cache, partial
 

@@ -6,8 +6,6 @@ addresses, or on ``python -O``. This file also runs as that new program, and the
 nothing of the project at its top.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import runpy
@@ -117,6 +115,7 @@ def _described(value: Any, outer: tuple[int, ...] = ()) -> Any:
         is_standard = value.__module__.partition(".")[0] in sys.stdlib_module_names
         members = () if is_standard else vars(value).items()
         own = {name: it for name, it in members if callable(it) or not name.startswith("__")}
+        own.pop("__annotate_func__", None)  # its closure has the class's members, with caches
         return [value.__qualname__, *inner(own)]
     if isinstance(value, set | frozenset):
         return sorted(inner(*value), key=repr)

@@ -6,8 +6,6 @@ here takes a symbolic step or output of the core, and returns the condition that
 them. `goals` adds these to the goals of each case.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from model_check.proof.core.cases import InterpretedCase

@@ -16,13 +16,11 @@ Three things are assumed of a step, besides the local invariant:
 None of them is assumed for the goal that nothing but `MalformedEvent` is raised.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import cache, cached_property, partial
 from types import FunctionType
-from typing import Literal, NamedTuple, TypeAlias
+from typing import Literal, NamedTuple
 
 from model_check.proof.core import forwarding, leases
 from model_check.proof.core.calls import InterpretedCall
@@ -94,7 +92,7 @@ from spec.proof.state import PRE
 from spec.proof.step import ANY_STEP
 from spec.proof.vocabulary import ASSUMPTIONS
 
-GoalKind: TypeAlias = Literal["rule", "invariant", "contract", "exception", "subset", "comparison"]
+type GoalKind = Literal["rule", "invariant", "contract", "exception", "subset", "comparison"]
 
 TYPES = "types"
 """The part of the local invariant which says that all values are such as `shapes` models."""

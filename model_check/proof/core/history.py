@@ -9,8 +9,6 @@ once a server has really got there: its peers send it a log, votes and acknowled
 that obey the rules may. If that fails, the verdict is ``unknown``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import astuple
 from itertools import pairwise, starmap

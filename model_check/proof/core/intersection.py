@@ -4,8 +4,6 @@
 rules count by the code's own quorums only if that is proved, and if some are no majorities.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from contextlib import suppress
 from itertools import combinations, product

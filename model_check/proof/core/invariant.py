@@ -8,8 +8,6 @@ The *evidence* is ghost variables on the server's past, such as the votes that h
 confirm reads. Each function returns a formula over a symbolic state, for `goals`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from functools import partial
 from itertools import combinations

@@ -11,8 +11,6 @@ evidence has "expired_round", the last round whose lease has ended, only in a ca
 The guards apply only with ``lease_reads``. All other goals hold whenever timers fire.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from functools import cache, partial
 from typing import NamedTuple

@@ -4,8 +4,6 @@
 breaks a rule, or else the single step for which a solver says that a goal fails.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import partial
 

@@ -5,8 +5,6 @@ confirm it by running the real step. A *wish* is a condition that the inputs sho
 can.
 """
 
-from __future__ import annotations
-
 import re
 from bisect import bisect_right
 from collections import defaultdict

@@ -6,7 +6,6 @@ checks this, and asks `ModuleNames` what each name means. For example, after
 name that is bound in several places has several meanings, and all of them are checked.
 """
 
-from __future__ import annotations
 import __future__
 
 import ast
@@ -97,7 +96,7 @@ class ModuleNames:
         try:
             with tokenize.open(self.file) as opened:
                 self.tree = ast.parse(opened.read(), self.file)
-        except (OSError, SyntaxError, ValueError):
+        except OSError, SyntaxError, ValueError:
             raise UnknownModule(module.place) from None
         self.parents = {
             child: node for node in ast.walk(self.tree) for child in ast.iter_child_nodes(node)
@@ -241,7 +240,7 @@ def _with_packages(name: str, package: str | None = None) -> Iterator[Meaning]:
         parts = resolve_name(name, package).split(".")
         names = [".".join(parts[: size + 1]) for size in range(len(parts))]
         yield from [Meaning(sys.modules[each], None, each) for each in names]
-    except (ImportError, KeyError):
+    except ImportError, KeyError:
         raise UnknownModule(name) from None
 
 

@@ -7,8 +7,6 @@ attribute nor pass a module on, and it may only read its lists, sets and dicts. 
 must also pass `watched_import`.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterator, Sequence
 from dataclasses import field
@@ -16,7 +14,7 @@ from functools import cache
 from importlib import import_module
 from itertools import chain
 from types import ModuleType
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple
 
 from model_check.proof.core import allowed_names as allowed
 from model_check.proof.core.module_names import (
@@ -37,7 +35,10 @@ from model_check.proof.interpreter.source import bound_by
 
 _ROOTS = ("raft_ref", "raft_ref.node", "raft_ref.figure_2", "raft_ref.disk")
 _DEFINITIONS = (ast.FunctionDef, ast.AsyncFunctionDef, ast.Assign, ast.AnnAssign, ast.Pass)
-_AT_THE_TOP = (*_DEFINITIONS, ast.ClassDef, ast.Import, ast.ImportFrom, ast.If, ast.Assert)
+_AT_THE_TOP = (
+    *(*_DEFINITIONS, ast.ClassDef, ast.TypeAlias),
+    *(ast.Import, ast.ImportFrom, ast.If, ast.Assert),
+)
 _IN_A_FUNCTION = (
     *(*_DEFINITIONS, ast.AugAssign, ast.Expr, ast.Return, ast.Raise, ast.Assert, ast.Delete),
     *(ast.If, ast.Match, ast.For, ast.While, ast.Break, ast.Continue, ast.Try, ast.With),
@@ -47,7 +48,7 @@ _MUTABLE = (list, set, dict)
 _ELSEWHERE = "move it to a module that the step does not import"
 
 # A node that is refused, and the reason in words.
-_Doubt: TypeAlias = tuple[ast.AST, str]
+type _Doubt = tuple[ast.AST, str]
 
 
 class ModuleRefusal(NamedTuple):

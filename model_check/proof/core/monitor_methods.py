@@ -6,8 +6,6 @@ judged with these definitions, which use the fields alone. No proof depends on t
 reads the fields, too.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 

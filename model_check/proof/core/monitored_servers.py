@@ -6,8 +6,6 @@ simulated state here carries its server's history, with the monitor that checks 
 (`replay.MonitoredServerRun`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import cast

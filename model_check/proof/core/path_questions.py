@@ -6,11 +6,9 @@ event) with some features, and asks either for all its paths, or only for each o
 branch. `call_of` pairs a symbolic case with the real code, on which the inputs are then run.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
-from typing import Literal, NamedTuple, TypeAlias
+from typing import Literal, NamedTuple
 
 import raft_ref
 from model_check.proof.core.calls import InterpretedCall
@@ -42,8 +40,8 @@ from raft_ref import (
 )
 from raft_ref.features import FEATURES
 
-PathCover: TypeAlias = Literal["paths", "outcomes"]
-PathPart: TypeAlias = Literal["step", "head", "stage", "staged step", "other"]
+type PathCover = Literal["paths", "outcomes"]
+type PathPart = Literal["step", "head", "stage", "staged step", "other"]
 
 _WITH_STAGES = frozenset({*CHANGE_FEATURES, "noop", "transfer", "snapshots", "read_index"})
 """The features that decide which stages of a step have an effect, and what they send."""

@@ -19,13 +19,11 @@ formulas, their *contracts* (`contracts`). Each of these parts is a case here, t
 step, so its witnesses give no test vectors. These come from the outcomes of whole steps.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import cache
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple
 
 from model_check.proof.core.calls import InterpretedCall, valuation_of
 from model_check.proof.core.cases import InterpretedCase, interpreted
@@ -69,7 +67,7 @@ _EFFORTS = (Effort(0, 2_000), Effort(1, 2_000))
 """The attempts to prove that no path is missing, of 2,000 ms each. The second gives the solver more
 instances of the laws on collections."""
 
-Witness: TypeAlias = tuple[Any, ...]
+type Witness = tuple[Any, ...]
 """The arguments of a call; those of a step are `StepInputs`."""
 
 
@@ -103,7 +101,7 @@ class WitnessWishes(NamedTuple):
     """For large numbers, and for comparisons that are decided by a difference of 1."""
 
 
-WitnessStyle: TypeAlias = Callable[[WitnessWishes], list[str]]
+type WitnessStyle = Callable[[WitnessWishes], list[str]]
 
 
 def small_style(own: WitnessWishes) -> list[str]:

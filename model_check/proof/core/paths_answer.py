@@ -5,8 +5,6 @@ which Python takes that path. Paths are listed one by one for each feature alone
 together, they only cover each *outcome*: each way at a branch, and each statement.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Sequence
 

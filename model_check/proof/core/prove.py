@@ -8,8 +8,6 @@ The verdict is ``proved`` if every solver has proved every goal, ``violated`` if
 rule, and otherwise ``unknown``.
 """
 
-from __future__ import annotations
-
 import gc
 from collections.abc import Callable, Generator, Sequence
 from concurrent.futures import wait
@@ -17,7 +15,7 @@ from contextlib import closing
 from dataclasses import dataclass, replace
 from functools import partial
 from time import monotonic
-from typing import Literal, TypeAlias, TypeVar
+from typing import Literal
 
 from model_check.proof.core import intersection
 from model_check.proof.core.backlogs import breach_in_backlog
@@ -61,10 +59,7 @@ from spec.proof.leases import lease_obligations
 from spec.proof.on_apply import on_apply_obligations
 from spec.proof.received import received_obligations
 
-_C = TypeVar("_C")
-_R = TypeVar("_R")
-
-CoreVerdict: TypeAlias = Literal["proved", "violated", "unknown"]
+type CoreVerdict = Literal["proved", "violated", "unknown"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -128,9 +123,9 @@ class CoreProof:
         return "proved" if is_whole and not is_open else "unknown"
 
 
-def in_order(
-    run: Callable[[_C], _R], cases: Sequence[_C], jobs: int, deadline: Deadline
-) -> Generator[_R, None, None]:
+def in_order[C, R](
+    run: Callable[[C], R], cases: Sequence[C], jobs: int, deadline: Deadline
+) -> Generator[R]:
     """The result of each case, in order, from this many processes.
 
     Raises:

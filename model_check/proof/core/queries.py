@@ -9,11 +9,9 @@ More instances prove more, but take longer. So `GoalQueries` first tries without
 small goals together, and spends more effort only on a single goal that is left.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from functools import cache, cached_property
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from model_check.proof.core.goals import CoreGoal
 from model_check.proof.interpreter.binders import subterms
@@ -30,8 +28,6 @@ from model_check.proof.interpreter.terms import (
     domain_of,
 )
 from model_check.proof.solvers import Attempt, SolverName, SolverSession, is_unsatisfiable
-
-_T = TypeVar("_T")
 
 
 class Effort(NamedTuple):
@@ -168,9 +164,9 @@ def _is_about_pairs(formula: Sym) -> bool:
     return any(each.op == "exists" and is_nested(*each.args) for each in _binders(formula))
 
 
-def _batches(items: Iterable[tuple[_T, Sym, Sym]]) -> list[list[_T]]:
+def _batches[T](items: Iterable[tuple[T, Sym, Sym]]) -> list[list[T]]:
     """Group ``items`` into batches. Each item comes with its assumptions and its claim."""
-    batches: list[tuple[Sym, set[Sym], list[_T]]] = []
+    batches: list[tuple[Sym, set[Sym], list[T]]] = []
     for item, assumed, claim in items:
         own = set(_binders(claim) - _binders(assumed))
         for given, binders, batch in batches:

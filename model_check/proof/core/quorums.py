@@ -5,8 +5,6 @@ set holds. The condition under which a reply makes it leader, or makes it commit
 That is not trusted: the cases prove that every step counts so, and `intersection` that these meet.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import cache, partial

@@ -10,8 +10,6 @@ leadership of the same server. And some mutants cannot be interpreted at all. He
 the subject, so every message that arrives was really sent. No proof depends on this module.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Iterator, Sequence
 from contextlib import suppress

@@ -5,13 +5,11 @@ code on concrete inputs (`cross_check`). States from real runs reach the deep br
 messages are garbled to reach the refusals too. `real_steps` selects among these inputs.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Generator, Iterable, Iterator
 from dataclasses import fields, replace
 from itertools import combinations
-from typing import Any, TypeAlias
+from typing import Any
 
 import raft_ref
 from model_check.proof.core.models import StepInputs
@@ -37,7 +35,7 @@ ALL_FEATURES = frozenset(PROVED_FEATURES)
 OF_MEMBERS = ALL_FEATURES.intersection(features_on("membership"))
 STEPS_OF_A_RUN = 400
 
-RandomSteps: TypeAlias = Generator[StepInputs, Transition | None, None]
+type RandomSteps = Generator[StepInputs, Transition | None]
 
 
 def _kinds_of_changes(features: frozenset[str]) -> list[frozenset[str]]:

@@ -6,8 +6,6 @@ step if it takes an *arc*, a move from one line to the next, that too few others
 result is grouped by *case*: a role and a kind of event. `stages` explains a step's head and stages.
 """
 
-from __future__ import annotations
-
 import sys
 import sysconfig
 from collections import Counter, defaultdict
@@ -18,7 +16,7 @@ from functools import cache
 from itertools import product
 from pathlib import Path
 from types import CodeType, FrameType
-from typing import Any, TypeAlias
+from typing import Any
 
 import raft_ref
 from model_check.proof.core.models import StepInputs
@@ -40,8 +38,8 @@ many more steps by the tests, so one step for each of its arcs is enough here.""
 MOST_LINES = 100_000
 _CORE = Path(raft_ref.__file__).parent
 
-Arguments: TypeAlias = tuple[Any, ...]
-_Arc: TypeAlias = tuple[CodeType, int, int]
+type Arguments = tuple[Any, ...]
+type _Arc = tuple[CodeType, int, int]
 """A function, a line of it, and the next line that runs."""
 
 

@@ -8,8 +8,6 @@ Such a run has at most 104 servers, 100,000 entries, 2,000 rounds or reads, and 
 writes. A bug that needs more gives the verdict ``unknown``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import suppress
 from itertools import chain
@@ -168,7 +166,7 @@ def _confirmed(
     # The state may differ from the one that was wanted, so the event is checked again.
     try:
         valuation = step.valuation(inputs.config, run.state, inputs.event)
-    except (AttributeError, TypeError, ValueError):  # the step has made a value of another type
+    except AttributeError, TypeError, ValueError:  # the step has made a value of another type
         return None
     if not valuation.value(goals.is_event & is_plausible(step)):
         return None

@@ -10,12 +10,10 @@ does. `first_breach` repeats a reported run:
 True
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from functools import partial
-from typing import Literal, NamedTuple, TypeAlias
+from typing import Literal, NamedTuple
 
 from model_check.proof.core.clients import wrong_answer
 from model_check.proof.core.monitor_methods import monitor_methods
@@ -51,7 +49,7 @@ from spec.rules import ALL_RULES
 
 MOST_LINES = 3_000_000
 """The maximum number of source lines that one step may run before it is given up."""
-RunDisk: TypeAlias = Literal["sync", "async"]
+type RunDisk = Literal["sync", "async"]
 _FOR_LIVENESS = frozenset(each.id for each in ALL_RULES if each.serves_liveness)
 
 

@@ -1,7 +1,5 @@
 """The reports of ``raft-ref prove core`` and ``raft-ref prove paths``."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Annotated, Literal
 

@@ -7,8 +7,6 @@ goal of the proof.
 This module lists only what the proof leaves out. So a new feature, setting or field is an unknown.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import MISSING, fields
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """Writes a counterexample of ``raft-ref prove core`` as Python, which takes its run again."""
 
-from __future__ import annotations
-
 import raft_ref
 from model_check.proof.core.prove import CoreProof
 from model_check.proof.core.replay import RuleBreach, as_python

@@ -8,8 +8,6 @@ The proof is an induction, so the state after a step must be such a value again.
 the formula that says so.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from model_check.proof.core.scope import default_of, has_default, occurs

@@ -5,8 +5,6 @@ functions that search a log, and the argument that an asynchronous disk behaves 
 one (`disks`). Each `SideCase` builds its own goals, and `case_proofs` asks the solvers for them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from functools import partial
 from typing import Any, NamedTuple

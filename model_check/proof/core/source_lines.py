@@ -1,7 +1,5 @@
 """Quotes the lines of the core's source that the prover has read."""
 
-from __future__ import annotations
-
 import linecache
 import os
 from collections import defaultdict

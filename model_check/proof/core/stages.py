@@ -12,8 +12,6 @@ outputs in order.
 The proof that the stages raise no exception assumes that no message is forged.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import partial

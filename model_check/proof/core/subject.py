@@ -5,8 +5,6 @@ That is raft-ref's own Raft (the *core*), the core with some functions replaced 
 that it can be sent to a worker process. `ProofSubject.in_force` loads the code there.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Collection, Iterator
 from contextlib import contextmanager

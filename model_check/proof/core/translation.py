@@ -11,12 +11,10 @@ COMMIT-CURRENT-TERM also assumes a quorum, and COMMIT-QUORUM proves that one. Re
 majorities, for which both directions hold.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import fields, is_dataclass
 from functools import cache, partial
-from typing import Any, TypeAlias
+from typing import Any
 
 from model_check.proof.core.configurations import all_voting, is_quorum
 from model_check.proof.core.views import (
@@ -54,7 +52,7 @@ from spec.proof.logic.formulas import OPERATORS, And, Expr, constant, is_number,
 from spec.proof.step import ANY_STEP, SymbolicServer
 from spec.proof.vocabulary import KINDS, SCALARS
 
-Meanings: TypeAlias = Mapping[str, Callable[..., Any]]
+type Meanings = Mapping[str, Callable[..., Any]]
 """By the name of a constant or function: its value for given arguments."""
 
 SAME_ENTRIES = "are the same entries"

@@ -5,8 +5,6 @@ function. Each becomes a test case, with the core's result as the expected one.
 ``spec/formats/vectors.md`` has the format.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable
 from importlib.metadata import version

@@ -8,12 +8,10 @@ here means a formula, and ``holds`` is a function that returns one.
 The core's own methods are being proved, so none of them is called here.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 from functools import cached_property
-from typing import NamedTuple, TypeAlias, TypeVar
+from typing import NamedTuple
 
 from model_check.proof.interpreter.binders import total
 from model_check.proof.interpreter.sequences import as_dict, at, described, for_each, length
@@ -42,9 +40,8 @@ from raft_ref.events import Send
 from raft_ref.types import Entry, Leader
 
 NO_ENTRY = lifted(Entry(0, None))
-QuorumTest: TypeAlias = Callable[["ConfigView", Callable[[Sym], Sym]], Sym]
+type QuorumTest = Callable[["ConfigView", Callable[[Sym], Sym]], Sym]
 """Whether the servers with some property are a quorum for the server with this configuration."""
-_V = TypeVar("_V")
 
 
 def part(value: SymValue, *names: str) -> SymValue:
@@ -60,7 +57,7 @@ def part(value: SymValue, *names: str) -> SymValue:
     return value
 
 
-def _part_as(kind: type[_V], value: SymValue, names: tuple[str, ...]) -> _V:
+def _part_as[V](kind: type[V], value: SymValue, names: tuple[str, ...]) -> V:
     if not isinstance(found := part(value, *names), kind):
         raise OutsideSubset(f"{'.'.join(names) or 'a field'} as {described(found)}")
     return found

@@ -8,8 +8,6 @@ first such value all imports do the same, so one run is enough.
 This file also runs as that program, and therefore imports nothing of the project.
 """
 
-from __future__ import annotations
-
 import ast
 import builtins
 import json

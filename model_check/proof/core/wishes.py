@@ -6,8 +6,6 @@ log never decrease". `models` adds them, the most important first. A realistic s
 turned into a real run (`refutation`). No proof depends on this module.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 

@@ -4,8 +4,6 @@ Unlike the candidates of `models`, these inputs are sure to satisfy the formulas
 solver's name for a formula, and a *wish* is a flag that should hold if it can.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Sequence
 

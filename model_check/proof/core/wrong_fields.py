@@ -5,8 +5,6 @@ have the types that the proof models (`shapes`). If a solver finds inputs for wh
 it, `wrong_field` runs the real step on them, and looks at the result. No verdict depends on this.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from contextlib import suppress

@@ -14,8 +14,6 @@
 lower bound suffices. Every collection of a program is finite, so its guard ensures that.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from functools import cache, reduce
 from operator import attrgetter

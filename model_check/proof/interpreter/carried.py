@@ -17,11 +17,9 @@ For example, let ``n`` be 0 before ``for x in xs: n += x``. The run for key k tu
 which confirms it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable
 from dataclasses import dataclass
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from model_check.proof.interpreter.binders import precedes, substitute, total
 from model_check.proof.interpreter.machine import CellValues, SymbolicMachine
@@ -61,8 +59,8 @@ MOST_GUESSES = 6
 LOST = SymOpaque("a value whose shape changes from one iteration of a loop to the next", True)
 
 # A leaf is a term within a value. Its path is the cell, then the fields and parts that lead to it.
-LeafPath: TypeAlias = tuple[Hashable, ...]
-LeafChange: TypeAlias = Callable[[Sym, LeafPath, tuple[Sym, ...]], Sym]
+type LeafPath = tuple[Hashable, ...]
+type LeafChange = Callable[[Sym, LeafPath, tuple[Sym, ...]], Sym]
 
 
 class CarriedNumber(NamedTuple):

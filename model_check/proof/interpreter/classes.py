@@ -5,8 +5,6 @@ bases, special members, and what may stand in the place of a field. Any other cl
 whichever statement or decorator has made it.
 """
 
-from __future__ import annotations
-
 import sys
 from abc import ABC, ABCMeta
 from collections import abc

@@ -5,8 +5,6 @@ For example, ``equal`` of the tuples ``(x, 1)`` and ``(y, 1)`` is the formula ``
 comparison that the interpreter cannot express is refused, by `OutsideSubset`.
 """
 
-from __future__ import annotations
-
 from dataclasses import fields, replace
 from functools import partial
 from typing import Any
@@ -126,7 +124,9 @@ def _equal_sequences(one: SymSequence, other: SymSequence) -> Sym:
         return ~has_elements(one) & ~has_elements(other)
     first, second = fixed(one.parts), fixed(other.parts)
     if first is not None and second is not None:
-        return conjunction(map(equal, first, second)) & term_of(len(first) == len(second))
+        return conjunction(map(equal, first, second, strict=False)) & term_of(
+            len(first) == len(second)
+        )
     size = length(one)
     return size.equals(length(other)) & for_all(
         INDEXES, lambda it: ((it >= 0) & (it < size)).implies(equal(at(one, it), at(other, it)))

@@ -5,8 +5,6 @@ For example, with a solver's model in which n is 2, a log of the unknown length 
 compare the interpreter's results with Python's.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 
 from model_check.proof.interpreter.evaluation import Valuation

@@ -5,8 +5,6 @@ value 9. A term that binds a variable such as k (`binders`) is evaluated by tryi
 prover uses this to read a solver's model, and to compare the interpreter with real Python.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import cache

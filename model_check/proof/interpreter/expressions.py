@@ -6,8 +6,6 @@ into "if c then a else b" (`machine`). `statements` calls it. The table ``_EXPRE
 has the function for each supported kind of node; any other kind is refused.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Callable, Sequence
 from functools import partial

@@ -4,8 +4,6 @@ The interpreter knows what these do, and does not read them. A name proves nothi
 library writes each method again for the fields of the class, and the two are compared.
 """
 
-from __future__ import annotations
-
 from collections import namedtuple
 from dataclasses import MISSING, field, fields, make_dataclass
 from functools import cache

@@ -5,8 +5,6 @@ only if the value has a hash, which is the same for equal values. So a class's `
 one that is plainly of this kind, and any other is refused.
 """
 
-from __future__ import annotations
-
 import ast
 from dataclasses import fields
 from types import FunctionType

@@ -8,13 +8,11 @@ with symbolic arguments.
 True
 """
 
-from __future__ import annotations
-
 import ast
 import sys
 from collections.abc import Callable
 from functools import cache, partial
-from inspect import Signature, signature
+from inspect import Signature
 from types import BuiltinFunctionType, FunctionType
 
 from model_check.proof.interpreter.classes import is_standard, is_unique
@@ -35,6 +33,7 @@ from model_check.proof.interpreter.values import (
     SymValue,
     lifted,
 )
+from raft_ref.support.signatures import signature_of
 
 DEEPEST_CALLS = 20_000
 """The recursion limit that the interpreter needs. One interpreted call takes dozens of Python
@@ -85,7 +84,7 @@ def _call_function(
 
 @cache
 def _signature(function: Callable[..., object]) -> Signature:
-    return signature(function)
+    return signature_of(function)
 
 
 def _accepts(

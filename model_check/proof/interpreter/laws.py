@@ -12,8 +12,6 @@ The laws are in `Laws._of_exists` and the methods after it. The rest of this mod
 instances. A poor choice can make a proof fail, but cannot make it unsound.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass

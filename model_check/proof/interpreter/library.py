@@ -6,8 +6,6 @@ each of them to a function on symbolic values (`values`), which takes the interp
 *machine*, and then the parameters of Python's function. A call of any other built-in is refused.
 """
 
-from __future__ import annotations
-
 import bisect
 import dataclasses
 import functools
@@ -16,7 +14,7 @@ import typing
 from collections.abc import Callable
 from dataclasses import replace
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any
 
 from model_check.proof.interpreter import mixins, reductions, sequences
 from model_check.proof.interpreter.binders import subterms
@@ -67,8 +65,6 @@ from model_check.proof.interpreter.values import (
     tuple_of,
 )
 
-_F = TypeVar("_F", bound=Callable[..., SymValue])
-
 _WITH_PLAIN_TEXT = (Sym, SymText, SymSequence, SymSet, SymDict, SymChoice, Single, Stretch)
 _MOST_BITS = 1_000
 
@@ -76,8 +72,8 @@ LIBRARY: dict[object, Callable[..., SymValue]] = {}
 """Maps each supported Python function or class to its symbolic implementation."""
 
 
-def _stands_for(*things: object) -> Callable[[_F], _F]:
-    def register(function: _F) -> _F:
+def _stands_for[F: Callable[..., SymValue]](*things: object) -> Callable[[F], F]:
+    def register(function: F) -> F:
         LIBRARY.update(dict.fromkeys(things, function))
         return function
 

@@ -5,8 +5,6 @@ suffices for a comprehension, which must have no side effects. A loop may also p
 next iteration (`carried`), and ends at the first key for which the body breaks, returns or raises.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial

@@ -12,14 +12,12 @@ with its condition. The results equal Python's for all inputs that cause no mish
 show that none can happen.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
 from types import FunctionType
-from typing import Literal, NamedTuple, NoReturn, TypeAlias
+from typing import Literal, NamedTuple, NoReturn
 
 from model_check.proof.interpreter.merging import merge
 from model_check.proof.interpreter.terms import (
@@ -46,12 +44,12 @@ from model_check.proof.interpreter.values import (
     options_of,
 )
 
-CellValues: TypeAlias = Mapping[StoreCell, SymValue]
-Thunk: TypeAlias = Callable[[], SymValue]
-CallSummary: TypeAlias = Callable[[Sequence[SymValue]], Thunk | None]
+type CellValues = Mapping[StoreCell, SymValue]
+type Thunk = Callable[[], SymValue]
+type CallSummary = Callable[[Sequence[SymValue]], Thunk | None]
 """Maps the arguments of a call to a replacement for the function's body, or to None if the body
 must be interpreted."""
-ExitKind: TypeAlias = Literal["return", "break", "continue", "raise"]
+type ExitKind = Literal["return", "break", "continue", "raise"]
 
 
 class SourceLine(NamedTuple):

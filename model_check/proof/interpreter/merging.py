@@ -5,8 +5,6 @@ Values of the same *shape* (roughly, the same type) are merged part by part: und
 None, become a `SymChoice`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator
 from dataclasses import replace
 from typing import Any

@@ -4,8 +4,6 @@ The symbolic interpreter reads only a subset of Python. If the code under proof 
 originals, it interprets the function here instead, which stays within that subset.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 

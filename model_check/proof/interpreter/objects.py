@@ -6,13 +6,11 @@ attributes and special methods, its truth, its elements, and the construction of
 of the code under proof.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import MISSING, fields
 from enum import EnumType
 from functools import cache, partial
-from inspect import Signature, getattr_static, isabstract, signature
+from inspect import Signature, getattr_static, isabstract
 from types import FunctionType, ModuleType
 from typing import Any
 
@@ -65,6 +63,7 @@ from model_check.proof.interpreter.values import (
     text_length,
     tuple_of,
 )
+from raft_ref.support.signatures import signature_of
 
 ORDER = "order"
 """The end of the name of each unknown that orders a set or a dict."""
@@ -252,13 +251,13 @@ def size_of(machine: SymbolicMachine, owner: SymValue) -> Sym:
 @cache
 def _constructor(kind: type, init: Callable[..., None]) -> Signature:
     if is_named_tuple(kind):
-        return signature(kind.__new__)
+        return signature_of(kind.__new__)
     if isabstract(kind) or not (is_frozen_dataclass(kind) and is_generated(kind, "__init__")):
         raise OutsideSubset(
             f"an instance of {kind.__name__}, which is no plain frozen dataclass: declare it with "
             "@dataclass(frozen=True), and without an __init__ or an InitVar"
         )
-    declared = signature(init)
+    declared = signature_of(init)
     if set(field_names(kind)) != set(list(declared.parameters)[1:]):
         raise OutsideSubset(f"an instance of {kind.__name__}, whose fields are not its arguments")
     return declared

@@ -6,8 +6,6 @@ so a list is a reference to a *cell* of the interpreter's state, the ``machine``
 ``xs.append(x)`` puts a longer sequence into that cell.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Callable
 from functools import partial

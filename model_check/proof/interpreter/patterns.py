@@ -4,8 +4,6 @@
 example, ``case Entry(term=0)`` gives "the value is an Entry, and its term is 0".
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Callable, Iterable, Sequence
 from functools import partial

@@ -5,8 +5,6 @@ For example, ``any(x > 0 for x in xs)`` becomes "there is a position k with ``xs
 `library` registers these functions.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 

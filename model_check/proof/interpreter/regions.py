@@ -4,8 +4,6 @@ Conditions such as "is in the set A" cut the servers into regions, and a sum tak
 not at all. A server that a condition names, as in ``k == 1``, is in no region, and counts alone.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from itertools import chain, product
 

@@ -6,8 +6,6 @@ the machine (`machine`), so that the two sides of a branch can assign to it and 
 afterwards. `bind` matches the arguments of a call to the parameters.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field

@@ -9,8 +9,6 @@ condition. For example, ``log + (entry,)`` is a stretch and a single, and its le
 Positions count from 0. A few functions at the end build symbolic sets and dicts.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from functools import reduce

@@ -5,8 +5,6 @@ then referred to by its name. The output has no quantifiers: a term that binds a
 as a constant, about which `laws` supplies the facts.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from itertools import count
 

@@ -4,18 +4,16 @@ A proof about the source is worthless if other code runs, as after an edit of th
 stale ``.pyc``. So the file is compiled again, and the result is compared with the function's code.
 """
 
-from __future__ import annotations
-
 import ast
 import tokenize
 from collections.abc import Iterator
 from functools import cache
 from types import CodeType
-from typing import NamedTuple, NoReturn, TypeAlias
+from typing import NamedTuple, NoReturn
 
 from model_check.proof.interpreter.values import OutsideSubset
 
-FunctionNode: TypeAlias = ast.FunctionDef | ast.Lambda
+FunctionNode = ast.FunctionDef | ast.Lambda
 
 COMPREHENSIONS = (ast.ListComp, ast.SetComp, ast.DictComp, ast.GeneratorExp)
 _STATEMENTS = (
@@ -62,7 +60,7 @@ def _compiled(file: str) -> tuple[dict[tuple[str, int], list[FunctionNode]], set
     try:
         with tokenize.open(file) as opened:
             tree = ast.parse(opened.read(), file)
-    except (OSError, SyntaxError):
+    except OSError, SyntaxError:
         return {}, set()
     nodes: dict[tuple[str, int], list[FunctionNode]] = {}
     for node in ast.walk(tree):
@@ -131,6 +129,18 @@ def outer_parts(node: ast.AST) -> list[ast.AST]:
     return [each for each in ast.iter_child_nodes(node) if each not in inner]
 
 
+def _reads_type_parameter(node: ast.FunctionDef) -> bool:
+    used = {it.id for each in node.body for it in ast.walk(each) if isinstance(it, ast.Name)}
+    return any(getattr(each, "name", None) in used for each in node.type_params)
+
+
+def _unpacks(node: ast.ListComp | ast.SetComp | ast.DictComp | ast.GeneratorExp) -> bool:
+    """Whether a comprehension has the form ``[*x for ...]`` or ``{**x for ...}`` of Python 3.15."""
+    if isinstance(node, ast.DictComp):
+        return not isinstance(node.value, ast.expr)
+    return isinstance(node.elt, ast.Starred)
+
+
 def bound_by(node: ast.AST) -> str | None:
     """The name that a node binds, unless it is an import."""
     if isinstance(node, ast.Name):
@@ -150,8 +160,10 @@ def _check(node: ast.AST, function: str) -> None:
     if isinstance(node, ast.stmt) and not isinstance(node, _STATEMENTS):
         advice = "pass values as arguments, and import and define at the top of the module"
         refuse(f"the statement {ast.unparse(node).splitlines()[0]}", advice)
-    if getattr(node, "type_params", None):
-        refuse("type parameters", "use a TypeVar")
+    if isinstance(node, ast.FunctionDef) and _reads_type_parameter(node):
+        refuse("a type parameter in its body", "name it only in the signature")
+    if isinstance(node, COMPREHENSIONS) and _unpacks(node):
+        refuse("unpacking in a comprehension", "add a for clause")
     # Within a class, Python renames some of these names.
     name = bound_by(node) or getattr(node, "id", None) or getattr(node, "arg", None) or ""
     if name.startswith("__") and not (isinstance(node, ast.FunctionDef) and name.endswith("__")):

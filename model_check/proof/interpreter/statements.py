@@ -7,9 +7,6 @@ arbitrary element (`loops`). The table ``_STATEMENTS`` at the end has the functi
 supported kind of node; any other kind is refused.
 """
 
-from __future__ import annotations
-import __future__
-
 import ast
 from collections.abc import Callable, Sequence
 from functools import partial
@@ -146,15 +143,7 @@ def _raise(scope: NameScope, node: ast.Raise) -> None:
 def _define(scope: NameScope, node: ast.FunctionDef) -> None:
     if node.decorator_list:
         raise OutsideSubset("a decorator within a function")
-    function = closure(scope, node, partial(run_body, node))
-    # Without that import, Python evaluates the annotations when it defines the function.
-    if not scope.function.__code__.co_flags & __future__.annotations.compiler_flag:
-        declared = (it.annotation for it in ast.walk(node.args) if isinstance(it, ast.arg))
-        for each in filter(None, (*declared, node.returns)):
-            if not isinstance(each, ast.Name | ast.Attribute | ast.Constant):
-                raise OutsideSubset("this annotation, without from __future__ import annotations")
-            evaluate(scope, each)
-    scope.assign(node.name, function)
+    scope.assign(node.name, closure(scope, node, partial(run_body, node)))
 
 
 # --- compound statements -------------------------------------------------------------------------

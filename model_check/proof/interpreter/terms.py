@@ -4,8 +4,6 @@ Equal terms are one object, so ``is`` compares them, and a formula is a graph wh
 in the program that made it. Every simplification is an equivalence.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from functools import cache

@@ -5,11 +5,8 @@ term equals the original if no collection exceeds the bound. So it needs no `law
 solver finds models slowly, and may find spurious ones.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import partial, reduce
-from typing import TypeAlias
 
 from model_check.proof.interpreter.binders import limits, rebuilt, subterms
 from model_check.proof.interpreter.evaluation import Valuation
@@ -39,7 +36,7 @@ from model_check.proof.interpreter.values import (
     text_length,
 )
 
-Bindings: TypeAlias = Mapping[Sym, Sym]
+type Bindings = Mapping[Sym, Sym]
 
 
 class Unrolling:

@@ -12,13 +12,11 @@ All values are immutable: a list is a `SymReference` to a cell of the interprete
 (`machine`). `lifted` turns an ordinary Python value into one of these.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from functools import partial
 from types import BuiltinFunctionType, FunctionType, ModuleType, UnionType
-from typing import Any, NamedTuple, Optional, TypeAlias
+from typing import Any, NamedTuple, Optional
 
 from model_check.proof.interpreter.binders import substitute
 from model_check.proof.interpreter.classes import (
@@ -122,7 +120,7 @@ class Stretch:
         return self.by(variable(domain_of(self.key)))
 
 
-SequencePart: TypeAlias = Single | Stretch
+SequencePart = Single | Stretch
 
 
 @dataclass(frozen=True, eq=False, slots=True)
@@ -228,7 +226,7 @@ class SymOpaque:
     """Its class, if it is an exception."""
 
 
-SymValue: TypeAlias = (
+SymValue = (
     Sym
     | SymText
     | SymObject

@@ -4,8 +4,6 @@ The proof consists of *lemmas* on single steps, and rests on the proof of safety
 open, concrete runs look for a state in which the cluster is *stuck*.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import groupby
 

@@ -9,8 +9,6 @@ The argument is by a *rank* that only falls. That of an election is the number o
 servers whose vote the candidate lacks.
 """
 
-from __future__ import annotations
-
 from model_check.proof.core.views import ServerView, if_a, is_a, members, term
 from model_check.proof.interpreter.terms import FALSE, TRUE, Sym, term_of
 from model_check.proof.interpreter.values import SymObject

@@ -8,8 +8,6 @@ A lemma that stays unproved shows no bug. The verdict is ``violated`` only if a 
 (`runs`) gets stuck.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, replace

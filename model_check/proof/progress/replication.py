@@ -5,8 +5,6 @@ acknowledged, and the distance from ``matchIndex + 1`` to ``nextIndex``. No step
 Each heartbeat starts an exchange that lowers it, until the follower has applied that entry.
 """
 
-from __future__ import annotations
-
 from model_check.proof.core.views import ServerView, items, part, table, term
 from model_check.proof.interpreter.binders import for_all
 from model_check.proof.interpreter.comparison import equal

@@ -5,8 +5,6 @@ on it is deterministic, so a state that comes again will come for ever. Time pas
 message arrives one tick after it was sent.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import suppress

@@ -5,10 +5,7 @@ of event. Its methods, such as ``receives`` and ``sends``, return formulas for a
 booleans.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
-from typing import TypeAlias
 
 from model_check.proof.core.cases import InterpretedCase
 from model_check.proof.core.views import ServerView, for_outputs, is_a, term
@@ -16,7 +13,7 @@ from model_check.proof.interpreter.terms import FALSE, TRUE, Sym, SymFunction, t
 from model_check.proof.interpreter.values import SymObject
 from raft_ref import ElectionTimeout, Leader, ResetElectionTimer, Restart
 
-MessageClaim: TypeAlias = Callable[[SymObject], Sym]
+type MessageClaim = Callable[[SymObject], Sym]
 
 
 def unknown(name: str) -> Sym:
@@ -77,5 +74,5 @@ class ProgressStep:
         return ~self.sends_only(lambda each: ~is_wanted(each))
 
 
-Lemma: TypeAlias = Callable[[ProgressStep], Sym]
+type Lemma = Callable[[ProgressStep], Sym]
 """A claim about every step. The first sentence of its docstring says it in words."""

@@ -4,8 +4,6 @@ A threshold is a number that the code compares unknowns with, or divides them by
 of a batch. A search for a real run uses it as a hint.
 """
 
-from __future__ import annotations
-
 from model_check.proof.interpreter.terms import Sym, ite, linear
 from model_check.proof.symbolic.execution import RUN
 

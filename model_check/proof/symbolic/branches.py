@@ -5,8 +5,6 @@ iteration are merged, it has one. For that, the objects that the part can reach 
 each of its paths (`Snapshot`), and what the path has changed is kept as an `Outcome`.
 """
 
-from __future__ import annotations
-
 import gc
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -130,7 +128,10 @@ class Snapshot:
             assert new is not None
             is_alike = new.kind is old.kind and len(new.values) == len(old.values)
             is_alike = is_alike and len(new.keys) == len(old.keys)
-            if not (is_alike and all(map(_are_one, new.keys + new.values, old.keys + old.values))):
+            if not (
+                is_alike
+                and all(map(_are_one, new.keys + new.values, old.keys + old.values, strict=False))
+            ):
                 numbers.append(number)
         return numbers
 
@@ -156,7 +157,7 @@ class Snapshot:
             value = error = None
             try:
                 value = part()
-            except (Interruption, KeyboardInterrupt):
+            except Interruption, KeyboardInterrupt:
                 raise
             except BaseException as raised:
                 error = raised

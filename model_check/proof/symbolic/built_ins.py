@@ -3,8 +3,6 @@
 Each takes stand-ins as well as real values. `library` adds them to its table of all models.
 """
 
-from __future__ import annotations
-
 import copy
 import itertools
 import math

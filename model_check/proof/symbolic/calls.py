@@ -4,8 +4,6 @@ Rewritten code may call rewritten code, and what `library` lists. Every other ca
 no code that the prover has not seen can read a stand-in, a clock or a file.
 """
 
-from __future__ import annotations
-
 import logging
 import operator
 import os

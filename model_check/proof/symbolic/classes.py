@@ -5,8 +5,6 @@ value, or a dataclass's ``default_factory``. `prepare_class` redirects those cal
 a prepared class behaves as before.
 """
 
-from __future__ import annotations
-
 import dataclasses
 import re
 import sys

@@ -3,8 +3,6 @@
 With these, a path of the symbolic run is replayed by the code as it was written.
 """
 
-from __future__ import annotations
-
 import base64
 import json
 import pickle

@@ -5,18 +5,16 @@ between, descriptions can be compared, merged and generalised without running an
 code.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterable, Iterator
 from dataclasses import dataclass, field, replace
 from enum import Enum
 from functools import cache
-from typing import Any, TypeAlias
+from typing import Any
 
 from model_check.proof.interpreter.terms import FALSE, TRUE, ZERO, Sym, disjunction, ite, term_of
 from model_check.proof.symbolic.formulas import POSITION, at
 
-Address: TypeAlias = tuple[int, ...]
+type Address = tuple[int, ...]
 """The way to a part of a description: the number of a part, of a part of that, and so on."""
 
 ATOMS = frozenset({type(None), bool, int, float, str, bytes, range, type(...)})
@@ -143,7 +141,7 @@ class Subset:
     """Whether the keys are in ascending order. Otherwise their order is unknown."""
 
 
-Description: TypeAlias = Constant | Integer | OneOf | Opaque | Reference | Compound | Rows | Subset
+type Description = Constant | Integer | OneOf | Opaque | Reference | Compound | Rows | Subset
 
 NO_ROWS = Rows(ZERO, ())
 

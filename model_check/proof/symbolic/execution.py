@@ -8,8 +8,6 @@ depends on an unknown, `Execution.choose` takes one possible answer, and notes t
 There is one `RUN` in a process, since stand-ins reach it from within Python's own operators.
 """
 
-from __future__ import annotations
-
 import gc
 import sys
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
@@ -17,15 +15,13 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from random import Random
 from types import FrameType
-from typing import Any, NoReturn, TypeAlias, TypeVar
+from typing import Any, NoReturn
 
 from model_check.proof.interpreter.terms import FALSE, TRUE, Sym, conjunction
 from model_check.proof.symbolic.formulas import unknown
 from model_check.proof.symbolic.prover import Prover
 
-_T = TypeVar("_T")
-
-Place: TypeAlias = tuple[str, int]
+type Place = tuple[str, int]
 """A file, and the number of a line in it."""
 
 CHANGE_WHILE_SHOWN = "a change of the server while it is shown or logged"
@@ -234,7 +230,7 @@ class Execution:
         places = _places_from(sys._getframe(1))
         return next(places, None) or next(reversed(self.path.places), None)
 
-    def recorded(self, compute: Callable[[], _T]) -> _T:
+    def recorded[T](self, compute: Callable[[], T]) -> T:
         """The result of ``compute``, which is called only the first time that a trail gets here."""
         search = self._search
         if search.interruption:
@@ -243,7 +239,7 @@ class Execution:
             if search.position > MOST_CHOICES:
                 self.refuse("a loop or a recursion whose end is not known", _SIMPLIFY)
             search.trail.append((compute(), self.made))
-        result: _T
+        result: T
         result, self.made = search.trail[search.position]
         search.position += 1
         return result
@@ -342,7 +338,7 @@ class Execution:
                 self.shared[id(thing)] = thing
                 waiting += gc.get_referents(thing)
 
-    def require_writable(self, thing: _T) -> _T:
+    def require_writable[T](self, thing: T) -> T:
         """``thing``, which the code is about to change.
 
         Raises:

@@ -5,11 +5,8 @@ function whose value the solver chooses. Unknowns of the same name are the same,
 same code build the same terms, and a solver's answer for one serves the other.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from functools import cache, partial
-from typing import TypeAlias
 
 from model_check.proof.interpreter.binders import exists, rebuilt, substitute
 from model_check.proof.interpreter.terms import INDEXES, Sym, SymFunction, variable
@@ -17,7 +14,7 @@ from model_check.proof.interpreter.terms import INDEXES, Sym, SymFunction, varia
 POSITION = variable(INDEXES, "position")
 """The free variable by which a term describes every element of a list."""
 
-Replacements: TypeAlias = Mapping[SymFunction, Callable[..., Sym]]
+type Replacements = Mapping[SymFunction, Callable[..., Sym]]
 """By unknown: the term that takes its place, as a function of its arguments."""
 
 

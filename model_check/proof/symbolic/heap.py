@@ -4,8 +4,6 @@ Every path begins with objects that are built anew, so nothing that a path chang
 An object that is met twice is described once, and referred to by its address: aliases are kept.
 """
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Iterable
 from dataclasses import dataclass

@@ -8,8 +8,6 @@ The terms are chosen as solvers do by patterns, but with arithmetic: if ``p`` ha
 ``f(t)`` occurs anywhere, then ``t - 1`` is tried. So are the bounds that ``p`` sets on ``k``.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from functools import cache

@@ -5,14 +5,12 @@ that the enclosing function returns. A generator is a function too, which calls 
 each element. So any loop, however deep in generators, comes down to one over a list or a range.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from functools import partial
 from inspect import GEN_CREATED, getgeneratorstate
 from types import FunctionType, GeneratorType
-from typing import Any, TypeAlias
+from typing import Any
 
 from model_check.proof.interpreter.terms import ZERO, Sym, term_of
 from model_check.proof.symbolic.arithmetic import greater
@@ -27,7 +25,7 @@ from model_check.proof.symbolic.scalars import any_integer, index_term, number, 
 from model_check.proof.symbolic.stand_ins import StandIn, Unknown, may_raise
 from model_check.proof.symbolic.subsets import real
 
-Body: TypeAlias = Callable[[Any], Any]
+type Body = Callable[[Any], Any]
 
 PRODUCER = "__producer__"
 """The name of the function in a rewritten generator that passes its elements to a body."""

@@ -4,8 +4,6 @@ Every list that rewritten code makes is one of these, since any list may later b
 list of unknown length, and all its aliases must see that.
 """
 
-from __future__ import annotations
-
 import operator
 from collections import deque
 from collections.abc import Iterator, MutableSequence

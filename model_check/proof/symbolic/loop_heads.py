@@ -11,13 +11,11 @@ An iteration is *regular* if it takes the head for ``k`` to that for ``k + 1``. 
 trusted: an iteration that it does not fit is simply irregular, and is run exactly.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from functools import reduce
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from model_check.proof.interpreter.terms import ONE, TRUE, ZERO, Sym, SymFunction
 from model_check.proof.symbolic.branches import Outcome, Snapshot
@@ -86,7 +84,7 @@ class Shrinking:
         return self.first.part(start, self.first.length - iterations)
 
 
-Variable: TypeAlias = Counter | Free | Growing | Shrinking
+type Variable = Counter | Free | Growing | Shrinking
 
 
 class Change(NamedTuple):

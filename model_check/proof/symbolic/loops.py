@@ -10,8 +10,6 @@ facts follow from it by induction, which a solver cannot do: bounds on the free 
 the last change of each has given it its final value.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 from functools import cached_property

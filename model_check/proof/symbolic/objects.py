@@ -5,8 +5,6 @@ such as a tuple or a frozen dataclass, has no identity that a change could show.
 mutable, and are first made `blank`, so that they can be parts of themselves.
 """
 
-from __future__ import annotations
-
 import sys
 from collections import Counter, OrderedDict, UserDict, defaultdict, deque
 from collections.abc import Callable, Hashable, Sequence
@@ -25,13 +23,12 @@ from types import (
     SimpleNamespace,
     WrapperDescriptorType,
 )
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from model_check.proof.symbolic.descriptions import Rows
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.stand_ins import ListStore, Store
 
-_T = TypeVar("_T")
 _DICTS = (dict, defaultdict, Counter, OrderedDict)
 _BUILT_IN_BASES = frozenset({object, tuple, SimpleNamespace, UserDict, *_DICTS})
 _BASE_MODULES = ("abc", "typing", "collections.abc", "contextlib")
@@ -65,7 +62,7 @@ class Closure:
     """Its globals."""
 
 
-def once_per_class(function: Callable[[Any], _T]) -> Callable[[Any], _T]:
+def once_per_class[T](function: Callable[[Any], T]) -> Callable[[Any], T]:
     """`functools.cache`, with a type that takes classes, which mypy does not find hashable."""
     return cache(function)
 

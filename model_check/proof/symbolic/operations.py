@@ -3,8 +3,6 @@
 `rewriting` puts a call of one of these functions in the place of each such operator.
 """
 
-from __future__ import annotations
-
 import operator
 import sys
 from collections import defaultdict, deque

@@ -4,8 +4,6 @@ Python runs a pattern in C, and asks only `isinstance` and `getattr` of the clas
 `expressions` wraps each pattern in the classes of this module.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from model_check.proof.symbolic.execution import RUN

@@ -1,7 +1,5 @@
 """The few operations of `python_models` that plain Python cannot express."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any, NoReturn
 

@@ -4,8 +4,6 @@ The same goal comes up on many paths, and again whenever an invariant is weakene
 unsat core is still among the hypotheses, the solver is not asked.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from functools import cache, lru_cache

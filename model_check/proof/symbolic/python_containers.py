@@ -4,8 +4,6 @@ This module is rewritten, as `python_models` is. Each class offers the usual ope
 container that it stands for, and refuses the others.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import Any
 

@@ -3,8 +3,6 @@
 This module is rewritten, as `python_models` is. `library` says which class each stands for.
 """
 
-from __future__ import annotations
-
 import queue
 import random
 from collections.abc import Iterator

@@ -10,14 +10,12 @@ classes serve the proof and the replay in plain Python. The second body differs 
 Nodes are never changed in place, since both bodies share those that stay the same.
 """
 
-from __future__ import annotations
-
 import ast
 import copy
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from itertools import count
-from typing import Any, TypeVar
+from typing import Any
 
 from model_check.proof.symbolic.expressions import (
     ExpressionRewriter,
@@ -40,7 +38,6 @@ from model_check.proof.symbolic.variables import (
     read_in_iteration,
 )
 
-_N = TypeVar("_N", bound=ast.AST)
 _Function = ast.FunctionDef | ast.AsyncFunctionDef
 _YIELDS = (ast.Yield, ast.YieldFrom)
 _EMIT = "__emit__"
@@ -75,7 +72,7 @@ class _Doubler:
     def __init__(self, file: str) -> None:
         self.file = file
 
-    def visit(self, node: _N) -> _N:
+    def visit[N: ast.AST](self, node: N) -> N:
         """The node, with both bodies for each function in it."""
         result: Any = mapped(node, self.visit)
         if isinstance(node, ast.Lambda):
@@ -97,7 +94,7 @@ class _Doubler:
         return [*docstring, *declarations, ast.copy_location(choice, node.body[0])]
 
 
-def _without_declarations(node: _N) -> Any:
+def _without_declarations[N: ast.AST](node: N) -> Any:
     """A statement without ``global`` and ``nonlocal``, which must precede both bodies."""
     if isinstance(node, ast.Global | ast.Nonlocal):
         return ast.copy_location(ast.Pass(), node)
@@ -322,8 +319,7 @@ class _FunctionRewriter:
             )
             for each in node.items
         ]
-        body = self._block(node.body, context) or [ast.Pass()]
-        return [ast.With(items, [_within("handling", body)])]
+        return [ast.With(items, self._block(node.body, context) or [ast.Pass()])]
 
     def _for(self, node: ast.For | ast.While, context: _Context) -> list[ast.stmt]:
         live = context.later | read_in_iteration(node) | read_first(node.orelse, set())

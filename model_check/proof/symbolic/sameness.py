@@ -5,8 +5,6 @@ subset. So there are two formulas: `are_same` implies it, and `may_be_same` foll
 the descriptions do tell, both are the same term.
 """
 
-from __future__ import annotations
-
 from dataclasses import fields, is_dataclass, replace
 from functools import reduce
 

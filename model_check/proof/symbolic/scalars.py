@@ -4,8 +4,6 @@ A comparison decides its answer at once (`Execution.decide`), so the user's code
 truth values.
 """
 
-from __future__ import annotations
-
 import math
 import numbers
 import operator

@@ -4,8 +4,6 @@ One solver serves all questions, and keeps the *assumptions* that consecutive qu
 ``unsat`` counts as an answer: whatever the solver cannot exclude is possible.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
 

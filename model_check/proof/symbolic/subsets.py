@@ -4,8 +4,6 @@ It has a formula for each server. Asking for a member, adding one and counting t
 path. For any other operation, its keys are decided, and a real container takes its place.
 """
 
-from __future__ import annotations
-
 import operator
 from collections.abc import Callable, Iterable, Iterator, Set
 from itertools import permutations

@@ -4,8 +4,6 @@
 that is not read after the loop, is no part of the loop's state.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterable, Iterator
 

@@ -5,8 +5,6 @@ the request has shown to match the leader's. Each function replaces one function
 `mutant.Mutant` explains the decorator's arguments.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from model_check.raft.mutants.mutant import with_messages

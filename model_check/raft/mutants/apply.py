@@ -4,8 +4,6 @@ A server must apply each entry once, in order, and only after its commit. The ch
 are tested by whether they find these bugs; see `mutant.Mutant`.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import partial
 

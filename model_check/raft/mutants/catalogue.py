@@ -4,8 +4,6 @@ modules.
 ``--mutant ID`` looks one up here. So do the checks that measure which bugs a search finds.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from types import MappingProxyType
 

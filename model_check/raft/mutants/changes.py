@@ -6,8 +6,6 @@ are not message deliveries. In ``"timeout 1, change 1, timeout 2"``, S1 times ou
 change, and then S2 times out. A configuration such as ``"1+2"`` has the voters S1 and S2.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import partial
 

@@ -4,8 +4,6 @@ Each function replaces the function of `raft_ref` that its decorator names. Its 
 smallest known cluster and run in which the model checker shows the bug; see `mutant.Mutant`.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from functools import partial
 

@@ -4,8 +4,6 @@ It is a control: the checks must not report it. ``spec/profiles/raft-rs.toml`` h
 from the rules that it needs.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from model_check.raft.bounds import Bounds

@@ -6,8 +6,6 @@
 these servers.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import partial
 

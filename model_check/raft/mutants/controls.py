@@ -6,8 +6,6 @@ property, named in ``expected``. Some cost liveness, which safety properties do 
 These change votes and terms. `model_check.raft.mutants.log_controls` has the others.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from functools import partial
 

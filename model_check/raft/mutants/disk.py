@@ -5,8 +5,6 @@ never had. The mutants of `persistence` show what the same bugs look like where 
 observed.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from model_check.kernel.explore import Beam

@@ -6,8 +6,6 @@ the rule of `spec` that it breaks, and ``expected`` the property that the model 
 find violated.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from functools import partial
 

@@ -5,8 +5,6 @@ of an entry counts as its acknowledgement. The checks must report the changes th
 the others (``@control``), which only cost time.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from model_check.raft.bounds import Bounds

@@ -5,8 +5,6 @@ A follower asks the leader for a read index, and answers once it has applied tha
 answer too early, or use an index from before the read began.
 """
 
-from __future__ import annotations
-
 from functools import partial
 
 from model_check.raft.bounds import following

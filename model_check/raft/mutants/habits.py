@@ -4,8 +4,6 @@ Real libraries commit and apply on separate threads, and so later than Figure 2 
 server down once it is removed. See `mutant.Mutant` for how a change is put in force.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 from model_check.raft.bounds import following

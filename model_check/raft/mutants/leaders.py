@@ -4,8 +4,6 @@ reads replies, and in changing its own entries.
 `replication` has the followers' bugs, and `mutant.Mutant` explains the decorator's arguments.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from model_check.raft.bounds import Bounds

@@ -5,8 +5,6 @@ majority answers. That majority must elect no one meanwhile. Each bug breaks one
 gives a stale read even with perfect clocks.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import partial
 

@@ -5,8 +5,6 @@ the checks draw the line in the right place: they must pass the ``@control``, an
 ``@mutant``.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from model_check.raft.bounds import Bounds, following

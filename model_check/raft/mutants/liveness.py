@@ -8,8 +8,6 @@ for ever, a leader never stops waiting for a snapshot's acknowledgement, or a fa
 chunks is never repeated.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import partial
 

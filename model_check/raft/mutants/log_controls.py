@@ -4,8 +4,6 @@ Each looks like a bug, and its docstring argues why it is safe. They test that t
 false alarm. `controls` has those in votes and terms.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from model_check.raft.bounds import Bounds

@@ -5,8 +5,6 @@ The checks of safety must pass them, so they have the kind ``control``. They are
 checks of `model_check.liveness`.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import partial
 

@@ -9,8 +9,6 @@ these, a mutant says what a crash leaves of a write (`Mutant.crash_leaves`), and
 track of it (`model_check.raft.mutants.node`).
 """
 
-from __future__ import annotations
-
 import ast
 import difflib
 import inspect
@@ -21,7 +19,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 from functools import cache, cached_property, partial
 from types import ModuleType
-from typing import Any, Literal, ParamSpec, Required, TypeAlias, TypedDict, TypeVar, Unpack
+from typing import Any, Literal, Required, TypedDict, Unpack
 
 from model_check.kernel.explore import Beam
 from model_check.raft.bounds import Bounds
@@ -29,21 +27,17 @@ from raft_ref import Config, Event, Message, NodeState, PersistentState, Send, T
 from spec.properties import FIGURE_3, LinearizableReads, properties_of
 from spec.rule_forms import CoreFunction
 
-P = ParamSpec("P")
-R = TypeVar("R")
-M = TypeVar("M", bound=Message)
-
-CrashLeaves: TypeAlias = Callable[[Event, PersistentState, PersistentState], PersistentState]
+type CrashLeaves = Callable[[Event, PersistentState, PersistentState], PersistentState]
 """The state on disk after a crash, given the event that caused a write and the states before and
 after it."""
 
-WriteStep: TypeAlias = tuple[Transition, tuple[Message, ...]]
+type WriteStep = tuple[Transition, tuple[Message, ...]]
 """A step on a completed write, and those of its messages that do not wait for the next write."""
 
-AfterWrite: TypeAlias = Callable[[Config, NodeState, PersistentState], WriteStep]
+type AfterWrite = Callable[[Config, NodeState, PersistentState], WriteStep]
 """The step of a server that learns what its asynchronous disk has made durable."""
 
-MutantKind: TypeAlias = Literal["bug", "equivalent", "control"]
+type MutantKind = Literal["bug", "equivalent", "control"]
 """`bug`: it breaks Raft. `equivalent`: it is still Raft. `control`: it is not, but remains safe."""
 
 PRIMARY = (*FIGURE_3, LinearizableReads().name)
@@ -167,7 +161,7 @@ class _Declared(TypedDict, total=False):
     declares: tuple[str, ...]
 
 
-def mutant(
+def mutant[**P, R](
     replaces: Callable[P, R],
     *,
     also: tuple[tuple[CoreFunction, CoreFunction], ...] = (),
@@ -201,7 +195,9 @@ def no_step(config: Config, state: NodeState, durable: PersistentState) -> Write
     return Transition(state), ()
 
 
-def with_messages(transition: Transition, kind: type[M], change: Callable[[M], M]) -> Transition:
+def with_messages[M: Message](
+    transition: Transition, kind: type[M], change: Callable[[M], M]
+) -> Transition:
     """``transition`` with ``change`` applied to each message of this kind that it sends."""
     outputs = (
         Send(change(each.message))

@@ -4,8 +4,6 @@
 before their write is durable, it also keeps the state that a crash would leave (`BeforeSync`).
 """
 
-from __future__ import annotations
-
 from contextlib import AbstractContextManager
 from dataclasses import dataclass, replace
 from typing import cast

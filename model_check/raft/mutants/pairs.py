@@ -4,8 +4,6 @@ writes.
 With either extension off, each is safe. So they test that a check tries features together.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import partial
 

@@ -5,8 +5,6 @@ send a message before its write is durable: their function returns what a crash 
 write.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import partial
 

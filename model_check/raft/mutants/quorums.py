@@ -4,8 +4,6 @@ A joint configuration needs a majority of the old voters and one of the new. Lea
 servers count for neither. `changes` explains the scripts in the ``bounds``.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import partial
 

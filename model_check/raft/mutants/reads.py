@@ -5,8 +5,6 @@ confirms its leadership by a round of heartbeats, and answers once it has applie
 bugs skip or weaken one of these steps.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import partial
 

@@ -5,8 +5,6 @@ replaces the function of `raft_ref` that its decorator names; `mutant.Mutant` ex
 arguments.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import partial
 

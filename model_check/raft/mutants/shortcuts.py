@@ -5,8 +5,6 @@ hold. They test that the rules of `spec`, or one of the deviations that a check 
 accept them.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 from model_check.raft.bounds import Bounds, following

@@ -4,8 +4,6 @@
 its decorator names, and ``also`` lists further replacements that the bug needs.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import partial
 

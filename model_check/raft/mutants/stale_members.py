@@ -4,8 +4,6 @@ The core reads its members from the log whenever it needs them. Most implementat
 variable, which every truncation, restart and snapshot must update.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from functools import partial
 

@@ -5,8 +5,6 @@ own. Breaking the first rule elects two leaders, and breaking the second loses c
 `mutant.Mutant` explains the decorator's arguments.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import partial
 

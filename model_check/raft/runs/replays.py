@@ -4,8 +4,6 @@ Finding such a run takes minutes, so its actions are stored (`stored`). They are
 mutant's code each time, so a run that no longer ends in its violation is an error.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import cast

@@ -5,15 +5,13 @@ without it. Only the actions are stored. `replays` takes them again, and checks 
 implementations play them as tests.
 """
 
-from __future__ import annotations
-
 import json
 import sys
 from collections.abc import Mapping
 from dataclasses import replace
 from functools import cache
 from importlib.resources import files
-from typing import Any, TypeAlias, cast
+from typing import Any, cast
 
 from model_check.kernel.actions import Action, Deliver, Lose
 from model_check.raft.json_actions import decode_action
@@ -22,7 +20,7 @@ from model_check.raft.mutants.catalogue import MUTANTS
 from model_check.raft.system import RaftAction
 from raft_ref.disk import ServerEvent
 
-KeptAction: TypeAlias = Action[ServerEvent, MessageOrForged]
+type KeptAction = Action[ServerEvent, MessageOrForged]
 
 RUNS = "runs.json"
 """The actions by the id of a mutant or a rule, and by the `fixed_name` of a mutant."""

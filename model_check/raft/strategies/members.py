@@ -5,8 +5,6 @@ entries into its log, each a legal successor of the one before, and recounts its
 acknowledgements by the members in force.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from hypothesis import strategies as st

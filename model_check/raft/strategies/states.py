@@ -5,12 +5,10 @@ terms in its log never decrease, and a leader has voted for itself. The package'
 full list. Such states are built part by part, without filters.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 from dataclasses import replace
 from functools import lru_cache
-from typing import Any, TypeAlias
+from typing import Any
 
 from hypothesis import strategies as st
 
@@ -59,7 +57,7 @@ log's base."""
 MAX_ROUND = 3
 """The highest round of heartbeats, and the highest number of a read."""
 
-RoleType: TypeAlias = type[Follower] | type[Candidate] | type[Leader] | type[PreCandidate]
+type RoleType = type[Follower] | type[Candidate] | type[Leader] | type[PreCandidate]
 ROLE_TYPES: tuple[RoleType, ...] = (Follower, Candidate, Leader, PreCandidate)
 
 _INDEPENDENT = tuple(name for name in SWITCHES if name in WITH_RULES and name not in NEEDS)
@@ -319,7 +317,7 @@ def _with_asked_reads(draw: st.DrawFn, config: Config, state: NodeState, leader:
     numbers = st.integers(1, MAX_ROUND)
     requests = draw(st.dictionaries(peers, numbers, max_size=2))
     rounds = sorted(draw(st.integers(1, leader.reads.round)) for _ in requests)
-    received = [*map(AskedRead, requests, requests.values(), rounds)]
+    received = [*map(AskedRead, requests, requests.values(), rounds, strict=False)]
     asked = tuple(each for each in received if not may_reply(state, leader, each))
     served = sorted((each.follower, each.request) for each in received if each not in asked)
     return replace(leader, reads=replace(leader.reads, asked=asked, served=IndexMap(tuple(served))))

@@ -6,8 +6,6 @@ their terms and indexes are close to the server's own, so that they reach the in
 and they contradict nothing that it has committed. `situations` draws a state with such an event.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from dataclasses import fields, replace
 from functools import lru_cache, partial

@@ -10,12 +10,10 @@ only *presumed* old. For example, the change lowers a limit from 64 entries to 8
 commands crashes. The crash is old if the base has it with its limit set to 8.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable
 from math import isqrt
-from typing import Any, Literal, TypeAlias
+from typing import Any, Literal
 
 from model_check.findings.base import OldEvidence
 from model_check.findings.settings import SettingValue
@@ -39,7 +37,7 @@ FURTHER_COMMANDS = -1, 1, 8, 128
 """The numbers of commands to add to a run; -1 removes one. A minimal run overfills a smaller batch
 by one entry, and the base's batch may take many more."""
 
-_Outcome: TypeAlias = tuple[int, ...] | Literal["same crash"] | None
+type _Outcome = tuple[int, ...] | Literal["same crash"] | None
 """The sizes of the last step's batches, or its crash. None if the run fails in another way."""
 
 

@@ -8,11 +8,9 @@ the base, but another value of one of the base's own limits does.
 differ, it bisects each numeric setting of the base towards the changed build's sizes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from math import isqrt
-from typing import Any, TypeAlias
+from typing import Any
 
 from model_check.findings.settings import SettingValue
 from model_check.simulator.against.replay import Occurrence, TolerantReplay
@@ -23,7 +21,7 @@ from spec.monitor.run import MonitoredStep
 LARGEST_LIMIT = 1 << 20
 """The highest value that is tried for a limit, which may count entries or bytes."""
 
-_Sizes: TypeAlias = dict[tuple[int, ...], int]
+type _Sizes = dict[tuple[int, ...], int]
 """The sizes of a run's batches, in their order. A key has all that should decide the size."""
 
 

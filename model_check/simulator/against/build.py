@@ -5,8 +5,6 @@ repeats each violating run on both. `model_check.stepped.servers.against` implem
 for adapters.
 """
 
-from __future__ import annotations
-
 from typing import Any, Protocol
 
 from model_check.simulator.servers import Servers

@@ -21,8 +21,6 @@ the replay is not literal. The other is a stall, if the base stalls for another 
 gets far enough to show it.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from typing import Any

@@ -6,8 +6,6 @@ broken rule or a crash depends only on the events and messages that one server g
 feeds just these to that server of the base. `comparison` decides when to rely on the result.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any, NamedTuple
 

@@ -6,8 +6,6 @@ rule, and so may trade a new bug for an old one. Here the last step must also ke
 which parts of the state it changes, and which kinds of messages it sends.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection
 from dataclasses import replace
 from operator import ne
@@ -48,7 +46,7 @@ class _EffectReplay(TolerantReplay):
             return None
         after = progress_of(self.run, self.occurrence.moves[-1].node)
         kinds = frozenset(map(kind_of_message, self.run.sent))
-        return StepEffect(tuple(map(ne, self._before, after)), kinds)
+        return StepEffect(tuple(map(ne, self._before, after, strict=False)), kinds)
 
 
 def effect_of(

@@ -13,8 +13,6 @@ The search must not wander off to an old bug that merely breaks the same rule. S
 request, election timeout, crash or duplicate, and the violation must be at the same server.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection
 from dataclasses import replace
 from random import Random

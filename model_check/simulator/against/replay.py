@@ -9,8 +9,6 @@ replay uses a `listing_run`, which does not end at a violation: the base may hav
 only that of the last step counts. For a stall, the fault-free phase is run anew on the base.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, fields
 from typing import Any, cast

@@ -24,8 +24,6 @@ A violation may also be *presumed* old, and the verdict then says so:
   violation is presumed old if the base shows it in a shorter run.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable
 from dataclasses import replace

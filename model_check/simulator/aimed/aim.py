@@ -3,17 +3,13 @@
 It is only advice. A wrong aim wastes time, but each run is checked like any other.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from typing import Literal, NamedTuple, TypeAlias
+from typing import Literal, NamedTuple
 
 from raft_ref import NodeId
 
-Quantity: TypeAlias = Literal[
-    "term", "index", "batch", "backlog", "heartbeats", "restarts", "deliveries"
-]
+type Quantity = Literal["term", "index", "batch", "backlog", "heartbeats", "restarts", "deliveries"]
 """Something that a run can make large. A ``batch`` is a number of commands in a row, which gives
 full messages, long conflicts and followers that are far behind. A ``backlog`` is one such series
 that only the leader has, and that is too long to propose anew in each run. The last three are

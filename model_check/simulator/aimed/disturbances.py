@@ -5,19 +5,17 @@ message. The events and messages of the `Aim` are the likeliest. Each run draws 
 leaves some faults out (swarm testing), since a frequent fault prevents what other bugs need.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Sequence
 from itertools import islice
 from random import Random
-from typing import Generic, NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from model_check.simulator.aimed.aim import Aim
 from model_check.simulator.aimed.exchanges import kind_of
 from model_check.simulator.chooser import ChosenMoves
 from model_check.simulator.run import NEW_COMMAND, Run, SentMessage, delivery_of
-from model_check.simulator.servers import MessageT
+from model_check.simulator.servers import RoutedMessage
 from model_check.simulator.stabilize import background_work, stabilizing
 from raft_ref import ClientRequest, Compact, ElectionTimeout, HeartbeatTimeout, NodeId, Restart
 from raft_ref.event_kinds import EnvironmentEvent
@@ -47,10 +45,10 @@ class _MessageClass(NamedTuple):
     term: int
 
 
-_Classes: TypeAlias = dict[_MessageClass, list[SentMessage[MessageT]]]
+type _Classes[MessageT: RoutedMessage] = dict[_MessageClass, list[SentMessage[MessageT]]]
 
 
-class Disturbances(Generic[MessageT]):
+class Disturbances[MessageT: RoutedMessage]:
     """The commands and faults of ``run``. ``scale`` is the factor on the rates of faults, and
     ``batch`` the aimed number of commands in a row, if any."""
 

@@ -4,8 +4,6 @@ Each function yields moves that depend on the states after the move before. So t
 asking for the next. A message that is *held back* is not in flight, but may still arrive later.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from itertools import islice, takewhile
 from random import Random
@@ -15,7 +13,7 @@ from model_check.simulator.chooser import ChosenMoves
 from model_check.simulator.choosers.candidates import campaign_moves
 from model_check.simulator.choosers.network import delay
 from model_check.simulator.run import Run, SentMessage
-from model_check.simulator.servers import MessageT
+from model_check.simulator.servers import RoutedMessage
 from model_check.simulator.stabilize import background_work, stabilizing
 from raft_ref import ElectionTimeout, HeartbeatTimeout, Leader, NodeId, Restart
 from raft_ref.event_kinds import EnvironmentEvent
@@ -37,33 +35,33 @@ LEAST_LEAP = 70
 """The length from which the middle of a burst is a leap. Usual batch sizes are checked in full."""
 
 
-def leads(run: Run[MessageT], node: NodeId) -> bool:
+def leads[MessageT: RoutedMessage](run: Run[MessageT], node: NodeId) -> bool:
     """Return whether ``node`` believes that it is the leader."""
     return isinstance(run.states[node - 1].role, Leader)
 
 
-def last_entry(run: Run[MessageT], node: NodeId) -> tuple[int, int]:
+def last_entry[MessageT: RoutedMessage](run: Run[MessageT], node: NodeId) -> tuple[int, int]:
     """Return the term and the index of the last entry of ``node``."""
     log = run.states[node - 1].log
     return log.last_term, log.last_index
 
 
-def newest_server(run: Run[MessageT]) -> NodeId:
+def newest_server[MessageT: RoutedMessage](run: Run[MessageT]) -> NodeId:
     """Return a server with the highest term; if possible, its leader."""
     return max(run.nodes, key=lambda node: (run.states[node - 1].current_term, leads(run, node)))
 
 
-def kind_of(sent: SentMessage[MessageT]) -> str:
+def kind_of[MessageT: RoutedMessage](sent: SentMessage[MessageT]) -> str:
     """Return the name of a message's kind, such as ``RequestVote``."""
     return getattr(sent.message, "kind", type(sent.message).__name__)
 
 
-def holding_back(run: Run[MessageT]) -> ChosenMoves[MessageT]:
+def holding_back[MessageT: RoutedMessage](run: Run[MessageT]) -> ChosenMoves[MessageT]:
     """Hold back all messages in flight. On links that keep the order, they are lost."""
     return delay(run, [*run.pending])
 
 
-def burst(
+def burst[MessageT: RoutedMessage](
     run: Run[MessageT], node: NodeId, events: Sequence[EnvironmentEvent]
 ) -> ChosenMoves[MessageT]:
     """Cause ``events`` at ``node``. Only the messages of the last stay in flight."""
@@ -83,7 +81,7 @@ def burst(
         yield from background_work(run, [node])
 
 
-def dropping(run: Run[MessageT]) -> ChosenMoves[MessageT]:
+def dropping[MessageT: RoutedMessage](run: Run[MessageT]) -> ChosenMoves[MessageT]:
     """Lose all messages in flight. Thousands of held-back messages would slow a run down."""
     if run.network == "fifo":
         yield from holding_back(run)
@@ -91,7 +89,9 @@ def dropping(run: Run[MessageT]) -> ChosenMoves[MessageT]:
         run.links.discard(run.pending)
 
 
-def stepping_down(run: Run[MessageT], node: NodeId, chance: Random) -> ChosenMoves[MessageT]:
+def stepping_down[MessageT: RoutedMessage](
+    run: Run[MessageT], node: NodeId, chance: Random
+) -> ChosenMoves[MessageT]:
     """End the leadership of ``node``, if it leads. Mostly it learns of a later term, since a
     restart would also clear what it remembers of its own."""
     others = [other for other in run.nodes if other != node]
@@ -109,7 +109,7 @@ def stepping_down(run: Run[MessageT], node: NodeId, chance: Random) -> ChosenMov
         yield from run.moves_for(node, Restart())
 
 
-def election(
+def election[MessageT: RoutedMessage](
     run: Run[MessageT], candidate: NodeId, voters: Collection[NodeId], chance: Random
 ) -> ChosenMoves[MessageT]:
     """Let ``candidate`` campaign once among ``voters``. If it wins, its first messages as leader
@@ -120,14 +120,18 @@ def election(
     yield from islice(answers, MOVES_PER_VOTER * len(among))
 
 
-def replication(run: Run[MessageT], leader: NodeId, follower: NodeId) -> ChosenMoves[MessageT]:
+def replication[MessageT: RoutedMessage](
+    run: Run[MessageT], leader: NodeId, follower: NodeId
+) -> ChosenMoves[MessageT]:
     """Pass messages between two servers, with heartbeats when they are quiet, until ``follower``
     has the log and the commit index of ``leader``."""
     limit = SPARE_MOVES + MOVES_PER_ENTRY * run.states[leader - 1].log.last_index
     return islice(_replication(run, leader, follower), limit)
 
 
-def _replication(run: Run[MessageT], leader: NodeId, follower: NodeId) -> ChosenMoves[MessageT]:
+def _replication[MessageT: RoutedMessage](
+    run: Run[MessageT], leader: NodeId, follower: NodeId
+) -> ChosenMoves[MessageT]:
     pair = leader, follower
     yield from stabilizing(run, pair)
     idle = 0
@@ -141,6 +145,8 @@ def _replication(run: Run[MessageT], leader: NodeId, follower: NodeId) -> Chosen
         idle = idle + 1 if _progress(run, follower) == before else 0
 
 
-def _progress(run: Run[MessageT], node: NodeId) -> tuple[int, int, int, int]:
+def _progress[MessageT: RoutedMessage](
+    run: Run[MessageT], node: NodeId
+) -> tuple[int, int, int, int]:
     state = run.states[node - 1]
     return state.current_term, state.log.last_term, state.log.last_index, state.commit_index

@@ -6,13 +6,10 @@ last few values. A bug may need some preparation before the value is reached, su
 a conflict, which raises it further.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from itertools import islice, takewhile
 from random import Random
-from typing import Generic
 
 from model_check.simulator.aimed.aim import AimedSize, AimedStep, Quantity
 from model_check.simulator.aimed.exchanges import (
@@ -28,7 +25,7 @@ from model_check.simulator.aimed.exchanges import (
 from model_check.simulator.chooser import ChosenMoves
 from model_check.simulator.choosers.candidates import campaign_moves
 from model_check.simulator.run import NEW_COMMAND, Run, delivery_of
-from model_check.simulator.servers import MessageT
+from model_check.simulator.servers import RoutedMessage
 from model_check.simulator.stabilize import background_work, stabilizing
 from raft_ref import AppendEntries, ElectionTimeout, HeartbeatTimeout, NodeId, Restart
 from raft_ref.event_kinds import EnvironmentEvent
@@ -47,7 +44,7 @@ EVENTS_AT_ONCE = 4_096
 """The longest burst of other events. A search can stop between two."""
 
 
-class ClusterGrowth(Generic[MessageT]):
+class ClusterGrowth[MessageT: RoutedMessage]:
     """Chooses the moves by which the new ``run`` grows. The server of ``step`` gets its role."""
 
     def __init__(self, run: Run[MessageT], step: AimedStep, chance: Random) -> None:

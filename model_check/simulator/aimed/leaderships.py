@@ -8,12 +8,9 @@ Single random moves, as `model_check.simulator.choosers.environment` chooses the
 hundreds of steps for that. By then a run has long passed a size such as term 50.
 """
 
-from __future__ import annotations
-
 from functools import partial
 from itertools import islice
 from random import Random
-from typing import Generic
 
 from model_check.simulator.aimed.disturbances import Disturbances
 from model_check.simulator.aimed.exchanges import (
@@ -28,7 +25,7 @@ from model_check.simulator.aimed.exchanges import (
 )
 from model_check.simulator.chooser import ChosenMoves
 from model_check.simulator.run import Run
-from model_check.simulator.servers import MessageT
+from model_check.simulator.servers import RoutedMessage
 from raft_ref import ElectionTimeout, HeartbeatTimeout, NodeId
 from raft_ref.event_kinds import EnvironmentEvent
 
@@ -45,7 +42,7 @@ FIRST_LEADER_STAYS = 0.7
 """The probability that a leader goes on at first. It may be the server that has reached a size."""
 
 
-class RandomLeaderships(Generic[MessageT]):
+class RandomLeaderships[MessageT: RoutedMessage]:
     """Chooses the further moves of ``run``."""
 
     def __init__(

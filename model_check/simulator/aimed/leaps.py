@@ -5,19 +5,15 @@ really takes each event, but only its last state is read, and all its messages a
 leap if their ``events`` have `Leap`. Before a run is reported, it is `unfolded` and checked.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 from model_check.kernel.actions import Action, Occur
 from model_check.simulator.run import Run, RunMove
-from model_check.simulator.servers import MessageT
+from model_check.simulator.servers import RoutedMessage
 from raft_ref import ClientRequest, NodeId
 from raft_ref.event_kinds import EnvironmentEvent
-
-_Message = TypeVar("_Message")
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -27,7 +23,9 @@ class Leap:
     events: tuple[EnvironmentEvent, ...]
 
 
-def can_leap(run: Run[MessageT], node: NodeId, event: EnvironmentEvent) -> bool:
+def can_leap[MessageT: RoutedMessage](
+    run: Run[MessageT], node: NodeId, event: EnvironmentEvent
+) -> bool:
     """Return whether ``node`` can take ``event`` many times as a leap. It cannot if its events
     leave work, such as a write, or if their messages would block a link."""
     state = run.states[node - 1]
@@ -36,7 +34,7 @@ def can_leap(run: Run[MessageT], node: NodeId, event: EnvironmentEvent) -> bool:
     return is_offered and is_plain and run.network != "fifo"
 
 
-def leap(
+def leap[MessageT: RoutedMessage](
     run: Run[MessageT], node: NodeId, event: EnvironmentEvent, count: int
 ) -> RunMove[MessageT]:
     """Return the move by which ``node`` takes ``event`` this often. Each command is a new one."""
@@ -52,9 +50,9 @@ def events_of(event: Any) -> tuple[Any, ...]:
     return event.events if isinstance(event, Leap) else (event,)
 
 
-def unfolded(
-    actions: Iterable[Action[EnvironmentEvent, _Message]],
-) -> Iterator[Action[EnvironmentEvent, _Message]]:
+def unfolded[MessageT](
+    actions: Iterable[Action[EnvironmentEvent, MessageT]],
+) -> Iterator[Action[EnvironmentEvent, MessageT]]:
     """Yield ``actions``, with the single events in place of each leap."""
     for action in actions:
         if isinstance(action, Occur):
@@ -63,7 +61,7 @@ def unfolded(
             yield action
 
 
-def unfolded_run(run: Run[MessageT]) -> Run[MessageT]:
+def unfolded_run[MessageT: RoutedMessage](run: Run[MessageT]) -> Run[MessageT]:
     """Return a copy of ``run`` without leaps, to be replayed but not continued."""
     other = run.copy()
     other.moves = [

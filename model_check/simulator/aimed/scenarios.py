@@ -7,13 +7,10 @@ of commands and some details are drawn. A series of commands may be as long as t
 A scenario goes on even if one of its steps has no effect on these servers, so it fits any Raft.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Collection, Sequence
 from itertools import islice, takewhile
 from random import Random
-from typing import Generic
 
 from model_check.simulator.aimed.disturbances import Disturbances
 from model_check.simulator.aimed.exchanges import (
@@ -29,7 +26,7 @@ from model_check.simulator.aimed.exchanges import (
 )
 from model_check.simulator.chooser import ChosenMoves
 from model_check.simulator.run import Run, delivery_of
-from model_check.simulator.servers import MessageT
+from model_check.simulator.servers import RoutedMessage
 from raft_ref import Compact, HeartbeatTimeout, NodeId, Restart
 
 LEAST_SERVERS = 3
@@ -43,7 +40,7 @@ LEAST_BACKLOG = 8
 """The lead in entries over all other servers from which the first server has a backlog."""
 
 
-class Scenarios(Generic[MessageT]):
+class Scenarios[MessageT: RoutedMessage]:
     """Chooses the further moves of ``run``, which has at least `LEAST_SERVERS`."""
 
     def __init__(

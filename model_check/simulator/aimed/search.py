@@ -6,15 +6,13 @@ behind its share (stride scheduling). Work is estimated from the moves, not time
 gives the same runs.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from itertools import chain
 from math import inf
 from random import Random
-from typing import Generic, NamedTuple
+from typing import NamedTuple
 
 from model_check.simulator.aimed.aim import Aim, AimedSize, AimedStep
 from model_check.simulator.aimed.disturbances import Disturbances
@@ -25,7 +23,7 @@ from model_check.simulator.aimed.scenarios import LEAST_SERVERS, Scenarios
 from model_check.simulator.chooser import ChosenMoves
 from model_check.simulator.guided.search import GuidedSearch
 from model_check.simulator.run import Run, RunMove
-from model_check.simulator.servers import MessageT, Servers
+from model_check.simulator.servers import RoutedMessage, Servers
 from raft_ref import Restart
 
 ENTRIES_PER_STEP = 150
@@ -66,14 +64,14 @@ GUIDED_STEPS = 1_000
 """The number of its steps in one trial."""
 
 
-class AimedCluster(NamedTuple, Generic[MessageT]):
+class AimedCluster[MessageT: RoutedMessage](NamedTuple):
     """Servers, and what to try on them."""
 
     servers: Servers[MessageT]
     aim: Aim
 
 
-class _Strategy(ABC, Generic[MessageT]):
+class _Strategy[MessageT: RoutedMessage](ABC):
     """A source of trials."""
 
     def __init__(self, share: float, first_work: float = 0) -> None:
@@ -87,7 +85,7 @@ class _Strategy(ABC, Generic[MessageT]):
         """Take a trial, and return its run if that has a violation."""
 
 
-class _GuidedTrials(_Strategy[MessageT], GuidedSearch[MessageT]):
+class _GuidedTrials[MessageT: RoutedMessage](_Strategy[MessageT], GuidedSearch[MessageT]):
     """The runs of the coverage-guided search."""
 
     def __init__(
@@ -102,7 +100,7 @@ class _GuidedTrials(_Strategy[MessageT], GuidedSearch[MessageT]):
         return self.violating_run(self.coverage.steps + self.coverage.skipped + GUIDED_STEPS)
 
 
-class _AimedTrials(_Strategy[MessageT]):
+class _AimedTrials[MessageT: RoutedMessage](_Strategy[MessageT]):
     """Scenarios and random leaderships, in a cluster that is new or has about this ``size``.
     Each trial has at least this many ``parts``."""
 
@@ -175,7 +173,7 @@ class _AimedTrials(_Strategy[MessageT]):
         return None if run.violated is None else run
 
 
-def trial_moves(
+def trial_moves[MessageT: RoutedMessage](
     run: Run[MessageT], aim: Aim, chance: Random, batch: int = 0, turn: int | None = None
 ) -> ChosenMoves[MessageT]:
     """Yield the moves of one scenario or series of leaderships, with batches of this size. With a
@@ -193,7 +191,7 @@ def trial_moves(
         yield from run.moves_for(node, Restart())
 
 
-def _minor_strategies(
+def _minor_strategies[MessageT: RoutedMessage](
     cluster: AimedCluster[MessageT], seed: str, before_each: Callable[[], None]
 ) -> Iterator[_Strategy[MessageT]]:
     """Yield the strategies of very long runs, and of unusual commands."""
@@ -207,11 +205,11 @@ def _minor_strategies(
         yield _AimedTrials(unusual, None, aim.minor_share, f"{seed} unusual", before_each)
 
 
-def _events_in(moves: Sequence[RunMove[MessageT]]) -> int:
+def _events_in[MessageT: RoutedMessage](moves: Sequence[RunMove[MessageT]]) -> int:
     return sum(len(events_of(move.event)) for move in moves)
 
 
-def _step_work(run: Run[MessageT]) -> float:
+def _step_work[MessageT: RoutedMessage](run: Run[MessageT]) -> float:
     """Return the work of a further step of ``run``."""
     return 1 + max(
         len(state.log.entries) / ENTRIES_PER_STEP
@@ -220,18 +218,18 @@ def _step_work(run: Run[MessageT]) -> float:
     )
 
 
-def checked_work(run: Run[MessageT]) -> float:
+def checked_work[MessageT: RoutedMessage](run: Run[MessageT]) -> float:
     """Return about the work of taking ``run`` again, with each event of its leaps checked."""
     return _events_in(run.moves) * (1 + _step_work(run)) / 2
 
 
-def _is_too_long(run: Run[MessageT]) -> bool:
+def _is_too_long[MessageT: RoutedMessage](run: Run[MessageT]) -> bool:
     # Counting takes long, and only a leap changes much at once.
     is_due = _events_in(run.moves[-1:]) > 1 or len(run.moves) % 1_000 == 0
     return is_due and checked_work(run) > MOST_CHECKED_WORK
 
 
-class AimedSearch(Generic[MessageT]):
+class AimedSearch[MessageT: RoutedMessage]:
     """A search on ``clusters``. ``before_each`` is called before each move, and may raise."""
 
     def __init__(

@@ -6,8 +6,6 @@ prepares a cluster by each, and looks whether it stalls. Some scenarios are know
 Rafts, and the others are random.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Iterator
 from itertools import combinations
 from random import Random
@@ -21,7 +19,7 @@ from model_check.simulator.healing.cluster import RunningCluster
 from model_check.simulator.healing.lasting.phase import MOVES_PER_SERVER
 from model_check.simulator.healing.phase import heal
 from model_check.simulator.run import NEW_COMMAND, Run
-from model_check.simulator.servers import MessageT, Servers
+from model_check.simulator.servers import RoutedMessage, Servers
 from model_check.simulator.stabilize import retrying, take_moves
 from raft_ref import ContactLost, ElectionTimeout, HeartbeatTimeout, NodeId
 from raft_ref.event_kinds import EnvironmentEvent
@@ -36,7 +34,7 @@ class Scenario(NamedTuple):
     timed_out: tuple[NodeId, ...] = ()
     """The servers that have then begun an election, whose messages were lost."""
 
-    def prepared(
+    def prepared[MessageT: RoutedMessage](
         self, servers: Servers[MessageT], before_each: Callable[[], None]
     ) -> tuple[Run[MessageT], LastingFault] | None:
         """Return the run up to the fault, and the fault with the numbers of its servers there; None
@@ -68,7 +66,7 @@ class Scenario(NamedTuple):
         return None if run.violated else (run, fault)
 
 
-def _cause(
+def _cause[MessageT: RoutedMessage](
     run: Run[MessageT], node: NodeId, event: EnvironmentEvent, among: Collection[NodeId]
 ) -> None:
     for moves in run.moves_for(node, event), retrying(run, among):

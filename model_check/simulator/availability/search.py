@@ -14,12 +14,10 @@ With default settings, etcd raft and raft-rs have the limits ``leader-without-qu
 KRaft and MicroRaft, ``--depth quick`` finds none, but cannot try ``hung-disk``.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from math import inf
-from typing import Any, Generic
+from typing import Any
 
 from msgspec.structs import replace
 
@@ -43,7 +41,7 @@ from model_check.simulator.healing.lasting.phase import (
     heal_despite,
 )
 from model_check.simulator.run import Run
-from model_check.simulator.servers import MessageT, Servers
+from model_check.simulator.servers import RoutedMessage, Servers
 
 SEEDS = 8
 """A stall is new if the base makes progress and the change stalls under this many seeds."""
@@ -62,7 +60,7 @@ REMEDIES = {
 """For each reason why a scenario cannot be judged, what the user can do about it."""
 
 
-class LastingFaultSearch(Generic[MessageT]):
+class LastingFaultSearch[MessageT: RoutedMessage]:
     """Tries scenarios. ``before_each`` is called before each move, and may raise an exception."""
 
     def __init__(self, before_each: Callable[[], None], base: BaseComparison | None = None) -> None:

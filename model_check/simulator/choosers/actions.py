@@ -11,10 +11,8 @@ cuts off the leader, lets it append an entry that it cannot commit, and elects a
 `model_check.simulator.choosers.loads`.
 """
 
-from __future__ import annotations
-
 from enum import Enum, auto
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 
 class ScriptPart(Enum):
@@ -129,7 +127,7 @@ class ScriptAction(NamedTuple):
     them in flight."""
 
 
-ActionScript: TypeAlias = tuple[ScriptAction, ...]
+type ActionScript = tuple[ScriptAction, ...]
 """Actions that are performed in order."""
 
 

@@ -12,22 +12,20 @@ from the paused work. `SplitWriteEnvironment` adds an episode for servers that c
 storage operations of one event. `environment_for` picks the class.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from model_check.simulator.choosers.candidates import campaign_moves
 from model_check.simulator.choosers.environment import Environment
 from model_check.simulator.choosers.rates import Rates
 from model_check.simulator.details import members_in
 from model_check.simulator.run import RunMove, delivery_of
-from model_check.simulator.servers import MessageT, Servers
+from model_check.simulator.servers import RoutedMessage, Servers
 from raft_ref import ApplyTurn, Compact, NodeId, Receive, Restart
 from raft_ref.disk import WriteCompleted
 from spec.monitor.run import MonitoredStep
 
-_EpisodeAction: TypeAlias = Literal[
+type _EpisodeAction = Literal[
     "choose",
     "pause",
     "append",
@@ -51,7 +49,7 @@ _EpisodeAction: TypeAlias = Literal[
 - ``crash``: restart the slow server, and cut off the leader, which then gets a command.
 - ``campaign``: start an election at the slow server.
 """
-_Episode: TypeAlias = tuple[_EpisodeAction, ...]
+type _Episode = tuple[_EpisodeAction, ...]
 
 _LEADER_EPISODES: tuple[_Episode, ...] = (
     ("pause", "append", "cut_off", "elect", "heal", "late"),
@@ -85,7 +83,9 @@ MOST_LATE = 6
 """The maximum number of messages that ``late`` delivers."""
 
 
-def environment_for(servers: Servers[MessageT]) -> type[Environment[MessageT]]:
+def environment_for[MessageT: RoutedMessage](
+    servers: Servers[MessageT],
+) -> type[Environment[MessageT]]:
     """The class of environment for ``servers``: with episodes if a disk or an apply thread can lag.
     A pure step function (``is_white_box``) has no code for pending work, and gets none."""
     if servers.splits_writes and Restart in servers.events:
@@ -94,7 +94,7 @@ def environment_for(servers: Servers[MessageT]) -> type[Environment[MessageT]]:
     return BacklogEnvironment if can_lag and not servers.is_white_box else Environment
 
 
-class BacklogEnvironment(Environment[MessageT]):
+class BacklogEnvironment[MessageT: RoutedMessage](Environment[MessageT]):
     """A random environment that inserts episodes. No other fault occurs between their actions,
     since most would spoil the episode. The pause outlasts the actions by a few ordinary moves."""
 
@@ -230,7 +230,7 @@ class BacklogEnvironment(Environment[MessageT]):
             yield from self._react(leader, "change" if is_change else "request")
 
 
-class SplitWriteEnvironment(BacklogEnvironment[MessageT]):
+class SplitWriteEnvironment[MessageT: RoutedMessage](BacklogEnvironment[MessageT]):
     """Adds an episode that begins with a crash between two storage operations. The leader would
     repair that disk before it has a consequence. So it is cut off, and the crashed server
     campaigns."""

@@ -4,13 +4,11 @@ For example, a leader that has just accepted a command gets 64 more. That fills 
 in the midst of whatever faults and features the run has.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from random import Random
 
 from model_check.simulator.run import NEW_COMMAND, Run, RunMove
-from model_check.simulator.servers import MessageT
+from model_check.simulator.servers import RoutedMessage
 from raft_ref import ClientRequest, HeartbeatTimeout, Leader, ReadRequest, Restart
 from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import EnvironmentEvent
@@ -43,7 +41,9 @@ def burst_event(step: MonitoredStep, chance: Random) -> EnvironmentEvent | None:
     return NEW_COMMAND if isinstance(event, ClientRequest) else event
 
 
-def queued(run: Run[MessageT], node: int, event: EnvironmentEvent) -> Iterator[RunMove[MessageT]]:
+def queued[MessageT: RoutedMessage](
+    run: Run[MessageT], node: int, event: EnvironmentEvent
+) -> Iterator[RunMove[MessageT]]:
     """The moves for one event of a burst: the event, and a completed write if the disk's queue is
     longer than `MOST_WAITING`. A disk that groups its writes may never need that."""
     yield from run.moves_for(node, event)
@@ -52,7 +52,7 @@ def queued(run: Run[MessageT], node: int, event: EnvironmentEvent) -> Iterator[R
         yield from run.moves_for(node, WriteCompleted())
 
 
-def burst_moves(
+def burst_moves[MessageT: RoutedMessage](
     run: Run[MessageT], node: int, event: EnvironmentEvent, size: int
 ) -> Iterator[RunMove[MessageT]]:
     """The moves that cause ``event`` at a server ``size`` times.

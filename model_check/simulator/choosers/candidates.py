@@ -5,13 +5,11 @@ So the candidate is mostly the likeliest winner among a random subset of the ser
 is the server whose timeout the search has seen least in such a state, as with a pending write.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterator, Sequence
 from random import Random
 
 from model_check.simulator.run import Run, RunMove
-from model_check.simulator.servers import MessageT
+from model_check.simulator.servers import RoutedMessage
 from raft_ref import ContactLost, ElectionTimeout, Follower, Leader, NodeId, QuorumCheck
 from raft_ref.event_kinds import EnvironmentEvent
 
@@ -22,7 +20,7 @@ LOST_CONTACT_SHARE = 0.85
 """The share of the elections before which the voters lose contact with their leader."""
 
 
-def election_moves(
+def election_moves[MessageT: RoutedMessage](
     run: Run[MessageT],
     leaders: Collection[NodeId],
     reached_by: Callable[[NodeId], Sequence[NodeId]],
@@ -46,7 +44,7 @@ def election_moves(
     yield from campaign_moves(run, candidate, voters, chance)
 
 
-def campaign_moves(
+def campaign_moves[MessageT: RoutedMessage](
     run: Run[MessageT], candidate: NodeId, voters: Sequence[NodeId], chance: Random
 ) -> Iterator[RunMove[MessageT]]:
     """Yield the timeouts by which the ``voters`` lose contact, and ``candidate`` campaigns."""
@@ -56,7 +54,7 @@ def campaign_moves(
     yield from run.moves_for(candidate, ElectionTimeout())
 
 
-def _prospects(
+def _prospects[MessageT: RoutedMessage](
     run: Run[MessageT], node: NodeId, reached: Collection[NodeId]
 ) -> tuple[bool, bool, int, int]:
     """A sort key for how likely ``node`` is to win: reaches a majority, votes, has a recent log."""
@@ -66,7 +64,9 @@ def _prospects(
     return is_connected, not members or members.is_voter(node), log.last_term, log.last_index
 
 
-def end_of_contact(run: Run[MessageT], node: NodeId, chance: Random) -> list[EnvironmentEvent]:
+def end_of_contact[MessageT: RoutedMessage](
+    run: Run[MessageT], node: NodeId, chance: Random
+) -> list[EnvironmentEvent]:
     """The timer events after which ``node`` listens to candidates. A leader gets its quorum
     checks only sometimes, so that stale leaders remain."""
     role = run.states[node - 1].role

@@ -5,10 +5,7 @@ be replaced, its successor must acknowledge a write, and old replies must arrive
 Each scene arranges one such situation, and draws its details. A run has a few scenes in a row.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
-from typing import TypeAlias
 
 from model_check.raft.disk_faults import DISK_EVENTS
 from model_check.simulator.chooser import ChosenMoves
@@ -16,18 +13,20 @@ from model_check.simulator.choosers.actions import Do
 from model_check.simulator.choosers.scenes import SceneEnvironment
 from model_check.simulator.kit_events import CLIENT_WAIT
 from model_check.simulator.run import SentMessage, delivery_of
-from model_check.simulator.servers import MessageT
+from model_check.simulator.servers import RoutedMessage
 from raft_ref import NodeId, ReadRequest, RequestTimeout
 from spec.observation.events import term_received
 
 SCENES_IN_A_RUN = 3
 _MOST_STEPS_OF_APPLYING = 3
 
-Scene: TypeAlias = Callable[["ClientEnvironment[MessageT]", NodeId], ChosenMoves[MessageT]]
+type Scene[MessageT: RoutedMessage] = Callable[
+    ["ClientEnvironment[MessageT]", NodeId], ChosenMoves[MessageT]
+]
 """Yields the moves of a scene that begins with this leader."""
 
 
-class ClientEnvironment(SceneEnvironment[MessageT]):
+class ClientEnvironment[MessageT: RoutedMessage](SceneEnvironment[MessageT]):
     """An environment for a new cluster of at least three voters."""
 
     def play(self, scenes: list[Scene[MessageT]]) -> ChosenMoves[MessageT]:

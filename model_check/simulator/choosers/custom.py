@@ -13,16 +13,13 @@ event comes
 - between the chooser's moves, at any server. Of several draws, the rarest step is taken.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from random import Random
-from typing import Generic, TypeAlias
 
 from model_check.raft.custom_events import CustomEvent, EventDeclaration
 from model_check.simulator.choosers.requests import random_event
 from model_check.simulator.run import Run, RunMove
-from model_check.simulator.servers import MessageT
+from model_check.simulator.servers import RoutedMessage
 from raft_ref import Leader, NodeId, role_name
 from raft_ref.event_kinds import EVENT_KINDS, kind_of
 
@@ -41,11 +38,11 @@ from being shortened."""
 DRAWS = 4
 """The number of candidate events that are drawn; the event whose step is rarest is taken."""
 
-_Choice: TypeAlias = tuple[EventDeclaration, int | None]
+type _Choice = tuple[EventDeclaration, int | None]
 """A kind of event and its argument."""
 
 
-class CustomEventMixer(Generic[MessageT]):
+class CustomEventMixer[MessageT: RoutedMessage]:
     """Adds custom events to ``run``. If the adapter declares none, nothing is drawn from
     ``chance``.
 

@@ -11,11 +11,9 @@ A bug in storage needs three things in a row, which random runs seldom combine:
 `model_check.simulator.guided.disks` plays a scene once, and tries many faults on copies of the run.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable
 from itertools import islice
-from typing import Literal, Self, TypeAlias
+from typing import Literal, Self
 
 from model_check.raft.custom_events import as_custom
 from model_check.raft.disk_faults import DISK_RECOVERS, faults_caused_by
@@ -24,7 +22,7 @@ from model_check.simulator.choosers.actions import Do
 from model_check.simulator.choosers.candidates import end_of_contact
 from model_check.simulator.choosers.scenes import SceneEnvironment
 from model_check.simulator.run import RunMove, SentMessage, delivery_of
-from model_check.simulator.servers import MessageT
+from model_check.simulator.servers import RoutedMessage
 from raft_ref import AppendEntries, NodeId, Receive, Restart
 from raft_ref.event_kinds import EnvironmentEvent
 from raft_ref.types import PersistentState
@@ -32,12 +30,14 @@ from spec.observation.extensions.disk import disk_of, holds_base, last_common_in
 
 MOST_REPEATED = 4
 """The maximum number of messages that arrive late, or again after an error."""
-Repair: TypeAlias = Literal["none", "restart", "part", "whole"]
+Repair = Literal["none", "restart", "part", "whole"]
 """How far a damaged server is repaired before the next election."""
 _REORDERED = "reordered_completions"
 """The name of the fault in which a disk reports a write before older ones."""
 
-DiskScene: TypeAlias = Callable[["DiskEnvironment[MessageT]"], ChosenMoves[MessageT]]
+type DiskScene[MessageT: RoutedMessage] = Callable[
+    ["DiskEnvironment[MessageT]"], ChosenMoves[MessageT]
+]
 """Yields the moves that prepare an operation in a new cluster."""
 
 
@@ -56,7 +56,7 @@ def is_torn(stored: PersistentState, old: PersistentState, new: PersistentState)
     return not is_prefix or log.last_term > stored.current_term
 
 
-def _continues(sent: SentMessage[MessageT], last: int) -> bool:
+def _continues[MessageT: RoutedMessage](sent: SentMessage[MessageT], last: int) -> bool:
     """Whether a message brings the entry after the index ``last``."""
     request = sent.arrival.message if isinstance(sent.arrival, Receive) else None
     return isinstance(request, AppendEntries) and (
@@ -64,7 +64,7 @@ def _continues(sent: SentMessage[MessageT], last: int) -> bool:
     )
 
 
-class DiskEnvironment(SceneEnvironment[MessageT]):
+class DiskEnvironment[MessageT: RoutedMessage](SceneEnvironment[MessageT]):
     """An environment for a new cluster of at least three voters. Set `target` before a scene."""
 
     target: NodeId

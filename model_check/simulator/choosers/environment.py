@@ -15,8 +15,6 @@ in `_resent`, `_counting`, `_watched` or `_aimed`, and later calls of `moves` ca
 in that order.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from functools import partial
 from itertools import accumulate
@@ -31,7 +29,7 @@ from model_check.simulator.choosers.requests import KINDS, random_event
 from model_check.simulator.polling import only_repeats, overdue_timeout, poll_in
 from model_check.simulator.rarity import rarest
 from model_check.simulator.run import Run, RunMove, SentMessage, delivery_of
-from model_check.simulator.servers import MessageT
+from model_check.simulator.servers import RoutedMessage
 from model_check.simulator.situation_observer import SituationObserver
 from raft_ref import (
     ApplyTurn,
@@ -80,7 +78,7 @@ MUTED_SHARE = 0.7
 """The share of a server's messages in flight that the reaction ``mute`` delays."""
 
 
-class Environment(NetworkChooser[MessageT]):
+class Environment[MessageT: RoutedMessage](NetworkChooser[MessageT]):
     """Chooses the moves of ``run``. The caller takes them, and reports each step to `notice`.
 
     ``frequency`` returns how often the search has seen the situation that a move would cause.

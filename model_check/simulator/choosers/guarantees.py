@@ -9,8 +9,6 @@ A scene asserts nothing itself. Its steps are checked against the rules and prop
 any run, and it ends with a *healing phase* without faults, in which the cluster must recover.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from model_check.raft.custom_events import EventDeclaration
@@ -20,7 +18,7 @@ from model_check.simulator.choosers.scenes import SceneEnvironment
 from model_check.simulator.goals import content
 from model_check.simulator.kit_events import CLIENT_WAIT, CLOCK_JUMP, DEAD_CONNECTIONS
 from model_check.simulator.run import NEW_COMMAND, delivery_of
-from model_check.simulator.servers import MessageT
+from model_check.simulator.servers import RoutedMessage
 from raft_ref import InstallSnapshot, NodeId, NodeState, ReadRequest, RequestTimeout, Restart
 from spec.monitor.run import MonitoredStep
 from spec.observation.key_value import Contents, ReadValue
@@ -33,7 +31,7 @@ _MOST_STORE_WRITES = 40
 more, since it chooses by itself when to compact."""
 
 
-class GuaranteeEnvironment(SceneEnvironment[MessageT]):
+class GuaranteeEnvironment[MessageT: RoutedMessage](SceneEnvironment[MessageT]):
     """An environment for a new cluster of at least three voters. Each scene takes its servers in
     an order that begins with the leader."""
 

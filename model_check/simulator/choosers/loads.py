@@ -32,8 +32,6 @@ The sizes at ``standard``:
 - 9: voters, with partitions of exactly a quorum and of one less.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from model_check.simulator.choosers.actions import ActionScript, Do, ScriptPart

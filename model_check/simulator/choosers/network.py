@@ -6,19 +6,18 @@ that are cut, and holds their messages back, so that they can arrive much later.
 `model_check.simulator.choosers.environment` decides when each fault happens.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import permutations
 from random import Random
-from typing import Generic
 
 from model_check.simulator.run import Run, RunMove, SentMessage, delivery_of, loss_of
-from model_check.simulator.servers import MessageT
+from model_check.simulator.servers import RoutedMessage
 from raft_ref import NodeId
 
 
-def delay(run: Run[MessageT], messages: list[SentMessage[MessageT]]) -> Iterator[RunMove[MessageT]]:
+def delay[MessageT: RoutedMessage](
+    run: Run[MessageT], messages: list[SentMessage[MessageT]]
+) -> Iterator[RunMove[MessageT]]:
     """Hold these messages back; on links that keep the order, lose them if that is allowed."""
     for sent in messages:
         if run.network != "fifo":
@@ -27,7 +26,7 @@ def delay(run: Run[MessageT], messages: list[SentMessage[MessageT]]) -> Iterator
             yield loss_of(sent)
 
 
-class NetworkChooser(Generic[MessageT]):
+class NetworkChooser[MessageT: RoutedMessage]:
     """A base class for choosers of random moves in ``run``, which keeps the current partition."""
 
     def __init__(self, run: Run[MessageT], chance: Random) -> None:

@@ -5,13 +5,11 @@ progress that other bugs need. So one run may have many restarts and no partitio
 opposite. `model_check.simulator.choosers.environment` makes its choices by these rates.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from random import Random
-from typing import Literal, TypeAlias, get_args
+from typing import Literal, get_args
 
-EnvironmentActivity: TypeAlias = Literal[
+type EnvironmentActivity = Literal[
     "request",
     "heartbeat",
     "read",
@@ -36,7 +34,7 @@ election timer, while ``election`` helps a candidate to win. ``heal`` ends a par
 and picks the kind that the search has tried least.
 """
 
-AimedMoment: TypeAlias = Literal[
+AimedMoment = Literal[
     "granted",
     "elected",
     "appended",
@@ -50,7 +48,7 @@ AimedMoment: TypeAlias = Literal[
 """Something that a server has just done, at which a fault can be aimed. It has ``granted`` a vote,
 ``changed`` the members, or was ``asked`` for a read or a transfer."""
 
-Reaction: TypeAlias = Literal[
+Reaction = Literal[
     "restart",
     "cut_off",
     "mute",

@@ -4,8 +4,6 @@ Most events are valid in the server's state, so that a random run makes progress
 on purpose, such as a compaction of uncommitted entries, to test that the server refuses them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from dataclasses import replace
 from random import Random

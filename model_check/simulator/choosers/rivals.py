@@ -9,16 +9,16 @@ the first election, and `LAGGING` is its rival. Messages are delivered after eac
 has ``stabilize=False``. `Do.SYNC` replicates and commits the leader's log.
 """
 
-from __future__ import annotations
-
 from model_check.simulator.chooser import ChosenMoves
 from model_check.simulator.choosers.actions import ActionScript, Do, ScriptPart
 from model_check.simulator.choosers.scripted import ScriptedEnvironment
-from model_check.simulator.servers import MessageT
+from model_check.simulator.servers import RoutedMessage
 from raft_ref import Candidate, Compact
 
 
-def rival_elections(environment: ScriptedEnvironment[MessageT]) -> ChosenMoves[MessageT]:
+def rival_elections[MessageT: RoutedMessage](
+    environment: ScriptedEnvironment[MessageT],
+) -> ChosenMoves[MessageT]:
     """Yield the moves of the script, for a new cluster of at least three voters."""
     run = environment.run
     perform = environment.perform
@@ -34,7 +34,9 @@ def rival_elections(environment: ScriptedEnvironment[MessageT]) -> ChosenMoves[M
     yield from perform((Do.RESTART(old), Do.TIME_OUT(old), Do.CONNECT(), Do.TIME_OUT(old)))
 
 
-def returning_leader(environment: ScriptedEnvironment[MessageT]) -> ChosenMoves[MessageT]:
+def returning_leader[MessageT: RoutedMessage](
+    environment: ScriptedEnvironment[MessageT],
+) -> ChosenMoves[MessageT]:
     """Yield moves in which a leader gets an acknowledgement from its earlier term, for entries that
     it has lost since. It must not count that (§5.1). Losing them takes at least five voters."""
     run = environment.run

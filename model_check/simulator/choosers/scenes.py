@@ -5,19 +5,17 @@ fixed script (`actions`), it picks its servers and counts as it goes, by the sta
 random. The scenes are in `clients`, `disks` and `guarantees`, which subclass `SceneEnvironment`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from model_check.simulator.chooser import ChosenMoves
 from model_check.simulator.choosers.actions import Do, ScriptPart
 from model_check.simulator.choosers.network import delay
 from model_check.simulator.choosers.scripted import ScriptedEnvironment
-from model_check.simulator.servers import MessageT
+from model_check.simulator.servers import RoutedMessage
 from raft_ref import NodeId
 
 
-class SceneEnvironment(ScriptedEnvironment[MessageT]):
+class SceneEnvironment[MessageT: RoutedMessage](ScriptedEnvironment[MessageT]):
     """A base class for environments that play scenes on at least three voters."""
 
     def _replace_by(self, node: NodeId) -> ChosenMoves[MessageT]:

@@ -4,8 +4,6 @@ An action, such as "elect this server", expands into single moves, each of which
 servers' states after the move before. `actions` defines the actions.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from itertools import islice, takewhile
@@ -21,7 +19,7 @@ from model_check.simulator.choosers.sizes import draw_size
 from model_check.simulator.configurations import change_towards, last_members
 from model_check.simulator.polling import overdue_timeout
 from model_check.simulator.run import NEW_COMMAND, RunMove, SentMessage, delivery_of
-from model_check.simulator.servers import MessageT
+from model_check.simulator.servers import RoutedMessage
 from model_check.simulator.stabilize import background_work, never, stabilizing
 from raft_ref import (
     ApplyTurn,
@@ -62,7 +60,7 @@ class ServerParts(NamedTuple):
         return cls(order[0], order[1 : voters // 2 + 1], order[voters // 2 + 1 :])
 
 
-class ScriptedEnvironment(Environment[MessageT]):
+class ScriptedEnvironment[MessageT: RoutedMessage](Environment[MessageT]):
     """An environment (network, clients, timers and faults) that follows a script.
 
     Set `parts`, and call `follow`, before the first move.
@@ -317,6 +315,8 @@ class ScriptedEnvironment(Environment[MessageT]):
         return move.node != self._paused_server and type(move.event) in self.run.servers.events
 
 
-def _evenly_spaced(messages: Sequence[SentMessage[MessageT]]) -> Sequence[SentMessage[MessageT]]:
+def _evenly_spaced[MessageT: RoutedMessage](
+    messages: Sequence[SentMessage[MessageT]],
+) -> Sequence[SentMessage[MessageT]]:
     """At most `MAX_OLD_MESSAGES` of ``messages``, beginning with the first: of 30, every third."""
     return messages[:: 1 + len(messages) // MAX_OLD_MESSAGES]

@@ -4,8 +4,6 @@ Limits in code are mostly powers of two or ten, here called *round* sizes, and t
 the limit or just beside it. So 63, 64 and 65 are drawn far more often than 50.
 """
 
-from __future__ import annotations
-
 from random import Random
 
 SMALLEST = 8

@@ -22,8 +22,6 @@ The examples below have these three causes. The number in a name is the position
 2. ``READ-CONFIRMED`` needs a duplicated ReadIndex, so it is probably the same bug as cause 1.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 from dataclasses import replace
 

@@ -15,8 +15,6 @@ blamed only if the run needs no other. A *liveness rule* is a rule that safety d
 ``action`` of a breach is the number of its step in the run, from 1.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Sequence
 from contextlib import suppress
 from dataclasses import replace
@@ -35,13 +33,15 @@ from model_check.simulator.consequences.cause_names import topics
 from model_check.simulator.consequences.monitor import ConsequenceChecker
 from model_check.simulator.goals import GoalDriver, RunEnded
 from model_check.simulator.run import Run, RunMove
-from model_check.simulator.servers import MessageT, Servers
+from model_check.simulator.servers import RoutedMessage, Servers
 from raft_ref import ClientRequest, ReadRequest
 from spec.monitor.run import RuleViolation
 from spec.rules import RULES_BY_ID
 
 
-def routine_rules(servers: Servers[MessageT], before_each: Callable[[], None]) -> frozenset[str]:
+def routine_rules[MessageT: RoutedMessage](
+    servers: Servers[MessageT], before_each: Callable[[], None]
+) -> frozenset[str]:
     """Return the rules that ``servers`` break in a fault-free run, in which a leader is elected,
     commits a command and answers a read. ``before_each`` is called before each move."""
     run = Run(servers).resume()

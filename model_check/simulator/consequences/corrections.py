@@ -7,13 +7,11 @@ or one kind of output. This module only proposes steps. The rules decide which o
 the old vote, and another leaves out the reply. Both together undo that vote.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 from functools import partial
 from itertools import combinations
-from typing import Any, TypeAlias
+from typing import Any
 
 from raft_ref import (
     AppendEntries,
@@ -38,7 +36,7 @@ from raft_ref.replication import is_consistent, merge
 from spec.monitor.run import MonitoredStep
 from spec.observation.extensions.disk import from_durable_state
 
-_Correction: TypeAlias = Callable[[MonitoredStep], MonitoredStep]
+type _Correction = Callable[[MonitoredStep], MonitoredStep]
 
 MOST_SINGLE_MESSAGES = 4
 """If a step sends at most this many messages, leaving out each one is a correction, too."""

@@ -15,11 +15,9 @@ fault that cannot be repaired remains a candidate. The result depends on the rec
 a check and a replay agree.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import dataclass, replace
-from typing import Any, TypeAlias
+from typing import Any
 
 from model_check.findings.consequence import (
     CASCADING_VIOLATIONS,
@@ -51,8 +49,8 @@ SECONDARY_RULES = "TERM-ADOPT", "COMMIT-STABLE"
 """Safety is proved without these rules, so they are blamed only if no other is. Repairing
 TERM-ADOPT drops a whole term, and correct servers break COMMIT-STABLE after a wrong commit."""
 
-_Run: TypeAlias = Replay[Any, Any, Any, Any]
-_Fault: TypeAlias = list[RuleViolation]
+_Run = Replay[Any, Any, Any, Any]
+type _Fault = list[RuleViolation]
 
 
 @dataclass(frozen=True)

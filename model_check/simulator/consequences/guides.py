@@ -13,12 +13,10 @@ reference Raft's mutants. Both read the run's *moments*: each is an event, a del
 with its server's state and reaction.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import dataclass, replace
 from functools import cache
-from typing import Any, Generic, NamedTuple
+from typing import Any, NamedTuple
 
 from model_check.kernel.actions import Deliver, Lose, Occur
 from model_check.kernel.contracts import attempt
@@ -32,7 +30,7 @@ from model_check.raft.system import RaftAction
 from model_check.simulator.configurations import voters_at_start
 from model_check.simulator.goals import GoalDriver, content
 from model_check.simulator.run import SentMessage
-from model_check.simulator.servers import MessageT
+from model_check.simulator.servers import RoutedMessage
 from raft_ref import (
     AppendEntries,
     ChangeRequest,
@@ -225,7 +223,7 @@ def _known_guide(bug: str) -> Guide:
     return replace(guide_of(run, core_steps(run.moments)), is_literal=is_literal)
 
 
-class GuideFollower(Generic[MessageT]):
+class GuideFollower[MessageT: RoutedMessage]:
     """Follows a guide once, step by step. If a step needs more peers than in the recorded run,
     ``order`` gives the peers of a server in the order in which to try them."""
 

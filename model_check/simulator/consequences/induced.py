@@ -6,8 +6,6 @@ That second breach is *induced*: with the true term in the reply, the same steps
 legal. If S2 had really voted in an earlier term, S1 would break the rule with the true term, too.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 

@@ -5,8 +5,6 @@ counted, so that the run can go on to violate a safety property. The checker als
 leaders and votes, by which the search chooses its next moves.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence, Set
 from dataclasses import replace
 from typing import NamedTuple

@@ -13,13 +13,11 @@ The constructor of `RepairedRun` does the whole repetition, and its attributes h
 breaches that are not repaired stay allowed in their steps.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 from operator import is_not
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple
 
 from model_check.simulator.consequences.corrections import stand_ins
 from raft_ref import Log, Message, NodeId, NodeState, PersistentState, Receive, Send, Term
@@ -34,7 +32,7 @@ from spec.rule_forms import Rule
 MOST_TRIALS = 5_000
 """The number of stand-in steps that are tried in one run. It bounds the time for a long run."""
 
-_Vote: TypeAlias = tuple[Term, NodeId | None]
+type _Vote = tuple[Term, NodeId | None]
 
 
 class RecordedRun(NamedTuple):

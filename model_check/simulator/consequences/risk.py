@@ -5,16 +5,14 @@ For example, a state is close to losing a commit if a server that lacks a commit
 a majority of votes. `RiskEstimator` answers such questions, and sums them up as `RiskScores`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from itertools import combinations
-from typing import Generic, NamedTuple, cast
+from typing import NamedTuple, cast
 
 from model_check.simulator.consequences.monitor import ConsequenceChecker, Vote
 from model_check.simulator.goals import holds
 from model_check.simulator.run import Run
-from model_check.simulator.servers import MessageT
+from model_check.simulator.servers import RoutedMessage
 from raft_ref import (
     AppendEntriesReply,
     Follower,
@@ -84,7 +82,7 @@ def _last_term_and_index(log: Log) -> tuple[int, int]:
     return log.last_term, log.last_index
 
 
-class RiskEstimator(Generic[MessageT]):
+class RiskEstimator[MessageT: RoutedMessage]:
     """Answers what could happen next in ``run``, if its servers behaved correctly from now on."""
 
     def __init__(self, run: Run[MessageT]) -> None:

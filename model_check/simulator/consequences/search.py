@@ -12,13 +12,11 @@ On the way, runs are kept in buckets by how close their state is to a violation.
 buckets that are close, short and seldom tried are resumed most often.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterator, Sequence, Set
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from random import Random
-from typing import Generic, cast
+from typing import cast
 
 from model_check.findings.consequence import DATA_DAMAGE
 from model_check.findings.settings import changed_settings
@@ -36,7 +34,7 @@ from model_check.simulator.consequences.violation_strategies import ViolationStr
 from model_check.simulator.goals import GoalDriver, RunEnded
 from model_check.simulator.healing.healed import Healed, RunHealer
 from model_check.simulator.run import Run, RunMove
-from model_check.simulator.servers import MessageT, Servers
+from model_check.simulator.servers import RoutedMessage, Servers
 from raft_ref import NodeId
 from raft_ref.event_kinds import EnvironmentEvent
 
@@ -60,7 +58,7 @@ SAME_DISKS_SHARE = 0.6
 
 
 @dataclass
-class _Bucket(Generic[MessageT]):
+class _Bucket[MessageT: RoutedMessage]:
     """Kept runs that end with the same risk scores, each with its servers whose disks are slow."""
 
     weight: float = 0
@@ -68,7 +66,7 @@ class _Bucket(Generic[MessageT]):
     visits: int = 1
 
 
-class ConsequenceSearch(Generic[MessageT]):
+class ConsequenceSearch[MessageT: RoutedMessage]:
     """A search for the consequences of breaking the ``bug_rules``, in runs that break no
     ``forbidden`` rule. The same ``seed`` gives the same runs.
 

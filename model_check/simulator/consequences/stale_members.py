@@ -4,8 +4,6 @@ Members most often go wrong when entries are replaced. A violation then needs tw
 each hidden from the server that it removes, which random strategies seldom arrange.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from model_check.simulator.configurations import change_towards, last_members

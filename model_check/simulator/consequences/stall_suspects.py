@@ -5,8 +5,6 @@ no log at all. So a repair alone would link nearly any breach to any later stall
 remains a finding of its own.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 
 from model_check.findings.stall import GoalKey, Stall

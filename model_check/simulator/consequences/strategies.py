@@ -8,11 +8,8 @@ the bug again, by a step like the step that broke the rule.
 They act through a `GoalDriver`, which silently gives up a goal that is out of reach.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Hashable, Iterable, Iterator
 from random import Random
-from typing import Generic
 
 from model_check.raft.situations import situation_of
 from model_check.simulator.choosers.requests import KINDS, random_event
@@ -21,7 +18,7 @@ from model_check.simulator.consequences.guides import Guide
 from model_check.simulator.consequences.risk import RiskEstimator
 from model_check.simulator.goals import ELECTION_MESSAGES, GoalDriver
 from model_check.simulator.run import RunMove, SentMessage
-from model_check.simulator.servers import MessageT
+from model_check.simulator.servers import RoutedMessage
 from model_check.simulator.situation_observer import state_class_at
 from raft_ref import (
     AppendEntriesReply,
@@ -56,7 +53,7 @@ _EVENT_OF_RULE_GROUP: dict[RuleGroup, type] = {
 """For a group of rules, the kind of event that exercises them."""
 
 
-class Strategies(Generic[MessageT]):
+class Strategies[MessageT: RoutedMessage]:
     """Plays strategies on the run of ``driver``.
 
     ``triggers`` has the classes of the steps that have broken the rule (`trigger_of`), each with
@@ -406,7 +403,9 @@ def stressed_by(rules: Iterable[str], guides: Iterable[Guide]) -> frozenset[obje
     return frozenset(stressed)
 
 
-def trigger_of(driver: GoalDriver[MessageT], move: RunMove[MessageT]) -> Hashable:
+def trigger_of[MessageT: RoutedMessage](
+    driver: GoalDriver[MessageT], move: RunMove[MessageT]
+) -> Hashable:
     """Return the class of the step that ``move`` would take: the server's role, the kind of event,
     and how the event's term and entry relate to the server's own."""
     event = move.event if move.sent_message is None else move.sent_message.arrival

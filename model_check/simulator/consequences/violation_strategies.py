@@ -10,15 +10,13 @@ high for the events that matter to the bug, and ``_trigger_bug`` repeats a step 
 bug.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 
 from model_check.simulator.consequences.risk import durable
 from model_check.simulator.consequences.strategies import Strategies
 from model_check.simulator.goals import ELECTION_MESSAGES, content
 from model_check.simulator.run import NEW_COMMAND
-from model_check.simulator.servers import MessageT
+from model_check.simulator.servers import RoutedMessage
 from raft_ref import (
     AppendEntriesReply,
     ChangeRequest,
@@ -34,7 +32,7 @@ from raft_ref.disk import WriteCompleted
 from raft_ref.messages import ReadIndex
 
 
-class ViolationStrategies(Strategies[MessageT]):
+class ViolationStrategies[MessageT: RoutedMessage](Strategies[MessageT]):
     """Adds the attempts at a violation to the strategies that only set up a state."""
 
     def play_any(self) -> None:

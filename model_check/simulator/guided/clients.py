@@ -5,8 +5,6 @@ the scripted *scenes* of `model_check.simulator.choosers.clients`, and keeps its
 record of violations. It is one of the searches of a check's plan (`model_check.plan`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import islice
 
@@ -16,10 +14,10 @@ from model_check.simulator.choosers.rates import draw_rates
 from model_check.simulator.choosers.scripted import ServerParts
 from model_check.simulator.guided.continuing import ContinuingSearch
 from model_check.simulator.guided.search import NextRun
-from model_check.simulator.servers import MessageT
+from model_check.simulator.servers import RoutedMessage
 
 
-class ClientSearch(ContinuingSearch[MessageT]):
+class ClientSearch[MessageT: RoutedMessage](ContinuingSearch[MessageT]):
     """Plays all scenes about equally often, in a random order. All servers must vote."""
 
     def _ordinary_runs(self, steps: int) -> Iterator[NextRun[MessageT]]:

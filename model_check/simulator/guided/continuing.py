@@ -16,8 +16,6 @@ A run is *corrupted* once it violates one of the `CASCADING_VIOLATIONS`, as by t
 term. Even correct servers then break rules, so the run's later signatures are not collected.
 """
 
-from __future__ import annotations
-
 import gc
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
@@ -34,7 +32,7 @@ from model_check.simulator.guided.large import Stratum
 from model_check.simulator.guided.search import GuidedSearch
 from model_check.simulator.run import Run
 from model_check.simulator.run_checker import RunChecker
-from model_check.simulator.servers import MessageT, Servers
+from model_check.simulator.servers import RoutedMessage, Servers
 from raft_ref import NodeState
 from spec.monitor.run import MonitoredStep, RunMonitor
 from spec.properties import PROPERTY_NAMES
@@ -55,7 +53,7 @@ class ContinuingChecker(RunChecker):
     violation. It adds to ``signatures`` each breach of a rule that the baseline does not accept.
     """
 
-    def __init__(
+    def __init__[MessageT: RoutedMessage](
         self, servers: Servers[MessageT], signatures: set[Signature], monitor: type[RunMonitor]
     ) -> None:
         checks = servers.checks
@@ -116,7 +114,7 @@ class ContinuingChecker(RunChecker):
         return broken
 
 
-class ContinuingSearch(GuidedSearch[MessageT]):
+class ContinuingSearch[MessageT: RoutedMessage](GuidedSearch[MessageT]):
     """Collects a witness of each violation that ``servers`` do not ignore. Until the first
     violation, it takes the same runs as a `GuidedSearch` with fault-free phases."""
 

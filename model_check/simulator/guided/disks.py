@@ -4,10 +4,8 @@ A scene takes more steps than a fault and its consequences. So it is played once
 continues a copy of the run: a crash at each torn state of the disk, errors, and damage.
 """
 
-from __future__ import annotations
-
 from collections.abc import Generator, Iterator, Sequence
-from typing import TypeAlias, get_args
+from typing import get_args
 
 from model_check.raft.custom_events import EventDeclaration
 from model_check.raft.disk_faults import (
@@ -26,7 +24,7 @@ from model_check.simulator.guided.search import NextRun
 from model_check.simulator.healing.disks import must_recover
 from model_check.simulator.healing.healed import RunHealer
 from model_check.simulator.run import Run
-from model_check.simulator.servers import MessageT, Servers
+from model_check.simulator.servers import RoutedMessage, Servers
 from raft_ref import Restart
 from raft_ref.event_kinds import EnvironmentEvent
 from spec.observation.extensions.disk import disk_of, storage_of
@@ -45,11 +43,11 @@ MOST_CALLS_IN_TURN = 9
 NO_EFFECT_SHARE = 0.4
 """The share of the errors that get no effect before one is drawn. A lost write shows most bugs."""
 
-_Script: TypeAlias = tuple[DiskEnvironment[MessageT], ChosenMoves[MessageT]]
-_Scripts: TypeAlias = Iterator[_Script[MessageT]]
+type _Script[MessageT: RoutedMessage] = tuple[DiskEnvironment[MessageT], ChosenMoves[MessageT]]
+type _Scripts[MessageT: RoutedMessage] = Iterator[_Script[MessageT]]
 
 
-class DiskSearch(ContinuingSearch[MessageT]):
+class DiskSearch[MessageT: RoutedMessage](ContinuingSearch[MessageT]):
     """Plays all scenes about equally often, in a random order. All servers must vote."""
 
     def _ordinary_runs(self, steps: int) -> Iterator[NextRun[MessageT]]:
@@ -251,16 +249,18 @@ class DiskSearch(ContinuingSearch[MessageT]):
         return kind.event(min(draws) if kind.argument else None)
 
 
-def _resumed(environment: DiskEnvironment[MessageT]) -> DiskEnvironment[MessageT]:
+def _resumed[MessageT: RoutedMessage](
+    environment: DiskEnvironment[MessageT],
+) -> DiskEnvironment[MessageT]:
     return environment.with_run(environment.run.resume())
 
 
-def _has_faults(servers: Servers[MessageT]) -> bool:
+def _has_faults[MessageT: RoutedMessage](servers: Servers[MessageT]) -> bool:
     # An adapter declares `START` if a disk error can stop its servers.
     return START in servers.custom_events or bool(faults_caused_by(servers.custom_events))
 
 
-def _goes_on(environment: DiskEnvironment[MessageT]) -> bool:
+def _goes_on[MessageT: RoutedMessage](environment: DiskEnvironment[MessageT]) -> bool:
     return environment.has_struck and environment.run.violated is None
 
 
@@ -268,7 +268,9 @@ def _are_alike(one: EventDeclaration, other: EventDeclaration) -> bool:
     return DISK_EVENTS[one.name].fault == DISK_EVENTS[other.name].fault
 
 
-def _written_by_hand(servers: Servers[MessageT], *, arms: bool) -> list[EventDeclaration]:
+def _written_by_hand[MessageT: RoutedMessage](
+    servers: Servers[MessageT], *, arms: bool
+) -> list[EventDeclaration]:
     """The adapter's own events that may be faults of the disk, if its servers can stop at one."""
     kinds = servers.custom_events.values() if START in servers.custom_events else ()
     return [
@@ -282,7 +284,9 @@ def _written_by_hand(servers: Servers[MessageT], *, arms: bool) -> list[EventDec
     ]
 
 
-def _causing(servers: Servers[MessageT], *faults: str) -> list[EventDeclaration]:
+def _causing[MessageT: RoutedMessage](
+    servers: Servers[MessageT], *faults: str
+) -> list[EventDeclaration]:
     """The events that cause one of these ``faults``."""
     kinds = servers.custom_events.values()
     return [kind for kind in kinds if faults_caused_by([kind.name]).intersection(faults)]

@@ -6,8 +6,6 @@ of its own. `model_check.simulator.consequences.causes.rules_to_blame` decides, 
 reported run needs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 

@@ -3,14 +3,12 @@
 Reports show these sizes as a limit of the check: a bug that needs larger sizes was not tested.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import astuple, dataclass
 
 from model_check.simulator.configurations import last_members
 from model_check.simulator.run import Run
-from model_check.simulator.servers import MessageT
+from model_check.simulator.servers import RoutedMessage
 from raft_ref import AppendEntries, Receive
 
 
@@ -29,7 +27,7 @@ class RunExtent:
     highest_index: int = 0
 
 
-def extent_of(run: Run[MessageT], since: int) -> RunExtent:
+def extent_of[MessageT: RoutedMessage](run: Run[MessageT], since: int) -> RunExtent:
     """Return the sizes at the end of ``run``. Batches count only if they were delivered at position
     ``since`` of the run or later."""
     arrivals = (

@@ -6,8 +6,6 @@ has the events and features, and ends each with a fault-free phase in which the 
 recover. It records the situations that were really reached, so that a pass can say what was tested.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
@@ -30,7 +28,7 @@ from model_check.simulator.kit_events import (
     SHORT_READS,
 )
 from model_check.simulator.run import Run
-from model_check.simulator.servers import MessageT, Servers
+from model_check.simulator.servers import RoutedMessage, Servers
 from raft_ref import NodeId, ReadRequest, Restart
 
 RESTORED_SNAPSHOT = "the contents of an installed snapshot"
@@ -50,7 +48,7 @@ class _Scene(NamedTuple):
     """The option of a further setting, and its value at all servers."""
 
 
-class GuaranteeSearch(ContinuingSearch[MessageT]):
+class GuaranteeSearch[MessageT: RoutedMessage](ContinuingSearch[MessageT]):
     """Notes in its coverage which situations it has brought about. All servers must vote."""
 
     custom_event_scale = 0

@@ -10,12 +10,10 @@ and the first also from each *round* size, a power of two or ten. That happens w
 remaining steps go to random sizes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from itertools import chain, count
 from random import Random
-from typing import Generic, NamedTuple
+from typing import NamedTuple
 
 from model_check.simulator.chooser import ChosenMoves
 from model_check.simulator.choosers.actions import ActionScript, interrupted_after
@@ -24,7 +22,7 @@ from model_check.simulator.choosers.rates import draw_rates
 from model_check.simulator.choosers.scripted import ScriptedEnvironment, ServerParts
 from model_check.simulator.choosers.sizes import draw_size, round_sizes
 from model_check.simulator.configurations import voters_at_start
-from model_check.simulator.servers import MessageT, Scale, Servers
+from model_check.simulator.servers import RoutedMessage, Scale, Servers
 
 LOAD_SHARE = 0.85
 """The share of a stratum's steps after which its load ends, even below the planned size."""
@@ -52,7 +50,7 @@ class Stratum(NamedTuple):
     """
 
 
-class LargeRuns(Generic[MessageT]):
+class LargeRuns[MessageT: RoutedMessage]:
     """Plans large runs on ``servers``. ``begin`` returns the environment that chooses the moves of
     a fresh run, and ``taken`` returns the number of steps of the search so far."""
 

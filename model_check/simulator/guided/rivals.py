@@ -5,18 +5,16 @@ searches end with them too. At ``quick``, though, an adapter that simulates or w
 change gets no long guided search on five voters.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import cycle
 
 from model_check.simulator.choosers.rivals import returning_leader, rival_elections
 from model_check.simulator.guided.continuing import ContinuingSearch
 from model_check.simulator.guided.search import NextRun
-from model_check.simulator.servers import MessageT
+from model_check.simulator.servers import RoutedMessage
 
 
-class RivalSearch(ContinuingSearch[MessageT]):
+class RivalSearch[MessageT: RoutedMessage](ContinuingSearch[MessageT]):
     """Follows the scripts of `model_check.simulator.choosers.rivals` in turn. All servers must
     vote."""
 

@@ -11,14 +11,12 @@ and `_go_on` takes its moves. Some runs repeat one event many times (a *burst*),
 fault-free phase that checks progress.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import partial
 from random import Random
-from typing import Generic, NamedTuple, cast
+from typing import NamedTuple, cast
 
 from model_check.findings.promises import BrokenPromise
 from model_check.findings.stall import PROGRESS
@@ -42,7 +40,7 @@ from model_check.simulator.healing.healed import Healed, RunHealer
 from model_check.simulator.healing.phase import lacking
 from model_check.simulator.rarity import Rarity
 from model_check.simulator.run import Run, RunMove
-from model_check.simulator.servers import MessageT, Servers
+from model_check.simulator.servers import RoutedMessage, Servers
 from model_check.simulator.situation_observer import SituationObserver
 from model_check.support.garbage import without_garbage_collection
 from raft_ref import (
@@ -130,13 +128,13 @@ class SearchCoverage:
     accepted: set[int] = field(default_factory=set)
     """The indexes of the baseline's entries that have covered a violation."""
 
-    def add_ended(self, run: Run[MessageT], since: int = 0) -> None:
+    def add_ended[MessageT: RoutedMessage](self, run: Run[MessageT], since: int = 0) -> None:
         """Add the undecided rules and the sizes of ``run``, whose moves are new from ``since``."""
         self.undecided |= run.checker.rules.undecided
         self.extent = greatest([self.extent, extent_of(run, since)])
 
 
-class NextRun(NamedTuple, Generic[MessageT]):
+class NextRun[MessageT: RoutedMessage](NamedTuple):
     """A run to take, with its limits and the size of its burst."""
 
     environment: Environment[MessageT]
@@ -148,7 +146,7 @@ class NextRun(NamedTuple, Generic[MessageT]):
     burst: int = 0
 
 
-class GuidedSearch(Generic[MessageT]):
+class GuidedSearch[MessageT: RoutedMessage]:
     """A search on ``servers``. The same ``seed`` gives the same runs.
 
     ``before_each`` is called before each move, and may raise an exception. With ``heals``, some

@@ -6,8 +6,6 @@ simplest runs with different signatures are kept here, so that they can later be
 reported as further bugs.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
@@ -16,7 +14,7 @@ from model_check.findings.stall import Stall
 from model_check.kernel.actions import Action
 from model_check.simulator.healing.phase import with_phase_of
 from model_check.simulator.run import Run
-from model_check.simulator.servers import MessageT, Servers
+from model_check.simulator.servers import RoutedMessage, Servers
 from raft_ref import NodeState
 from raft_ref.event_kinds import EnvironmentEvent
 
@@ -37,7 +35,7 @@ class VariantRun(NamedTuple):
         """A sort key that puts the simplest run first."""
         return len(self.earlier), len(self.signature.needs), len(self.actions)
 
-    def taken_on(self, servers: Servers[MessageT]) -> Run[MessageT] | None:
+    def taken_on[MessageT: RoutedMessage](self, servers: Servers[MessageT]) -> Run[MessageT] | None:
         """Replay the run on ``servers``. Return it if it ends in the same violation, and is not a
         crash or a stall that the baseline accepts; otherwise None."""
         run = Run.of(servers, self.actions, only=self.signature.violates)
@@ -52,7 +50,9 @@ class VariantRuns:
     signatures: set[Signature] = field(default_factory=set)
     runs: list[VariantRun] = field(default_factory=list)
 
-    def add(self, run: Run[MessageT], signature: Signature, earlier: frozenset[str]) -> None:
+    def add[MessageT: RoutedMessage](
+        self, run: Run[MessageT], signature: Signature, earlier: frozenset[str]
+    ) -> None:
         """Keep ``run`` unless a kept run makes it redundant, and drop the runs that it replaces."""
         self.signatures.add(signature)
         stall = run.stall

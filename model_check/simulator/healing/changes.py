@@ -10,10 +10,8 @@ it must add a server unless it has a learner (``grow``), ``promote`` a learner, 
 to remove one.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
-from typing import Any, Literal, NamedTuple, TypeAlias
+from typing import Any, Literal, NamedTuple
 
 from model_check.findings.stall import GoalKey
 from model_check.simulator.configurations import change_towards, last_members
@@ -27,13 +25,13 @@ MOST_VOTERS = 7
 """The range of the number of voters on which a correct Raft may insist."""
 
 _OUTSIDE, _LEARNER, _VOTER = range(3)
-_Shift: TypeAlias = tuple[int, int]
+type _Shift = tuple[int, int]
 """A server's membership status before and after a change: outside, learner or voter."""
 _SHIFTS = (
     *((_LEARNER, _VOTER), (_VOTER, _LEARNER), (_OUTSIDE, _LEARNER)),
     *((_OUTSIDE, _VOTER), (_LEARNER, _OUTSIDE), (_VOTER, _OUTSIDE)),
 )
-_Stage: TypeAlias = Literal["grow", "promote", "shrink", "done"]
+type _Stage = Literal["grow", "promote", "shrink", "done"]
 """The next kind of change to ask for."""
 _ANY = "accepts no change of the members"
 

@@ -6,8 +6,6 @@ stay down. The code that checks this asks a `RunningCluster` about the others. W
 changes, the answers are not obvious: servers may disagree on the configuration.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any
 

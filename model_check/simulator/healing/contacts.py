@@ -9,8 +9,6 @@ waits for entries or a commit needs a message that `replicates`: one that carrie
 The uncertain servers are those in ``heard`` but not in ``certain``.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import Any
 

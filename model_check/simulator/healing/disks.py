@@ -6,8 +6,6 @@ stop, step down or stay silent. A server with a damaged disk may abstain for eve
 out these two cases by declaring ``recovers_from_errors`` and ``repairs_damage``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import Any
 
@@ -16,7 +14,7 @@ from model_check.raft.disk_faults import DISK_RECOVERS
 from model_check.simulator.healing.cluster import RunningCluster
 from model_check.simulator.kit_events import LONG_WAIT
 from model_check.simulator.run import Run, RunMove
-from model_check.simulator.servers import MessageT
+from model_check.simulator.servers import RoutedMessage
 from raft_ref import NodeId, Restart
 from spec.observation.extensions.disk import storage_of
 
@@ -45,7 +43,9 @@ def must_recover(run: Run[Any], node: NodeId) -> bool:
     )
 
 
-def repairs(run: Run[MessageT], nodes: Iterable[NodeId]) -> Iterator[RunMove[MessageT]]:
+def repairs[MessageT: RoutedMessage](
+    run: Run[MessageT], nodes: Iterable[NodeId]
+) -> Iterator[RunMove[MessageT]]:
     """Yield the moves that end the faults at ``nodes``, and restart each server that needs it
     after an error. Take each move before asking for the next."""
     recovery = run.servers.custom_events.get(DISK_RECOVERS)

@@ -13,18 +13,15 @@ followers pull entries, as in Kafka, it also fires the `RequestTimeout` by which
 lost request.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 from itertools import islice
 from random import Random
-from typing import Generic
 
 from model_check.simulator.choosers.requests import random_event
 from model_check.simulator.configurations import change_towards, last_members
 from model_check.simulator.healing.cluster import RunningCluster
 from model_check.simulator.run import NEW_COMMAND, Run, RunMove, delivery_of
-from model_check.simulator.servers import MessageT
+from model_check.simulator.servers import RoutedMessage
 from model_check.simulator.stabilize import background_work, retrying, stabilizing
 from raft_ref import (
     ChangeRequest,
@@ -53,7 +50,7 @@ _REQUESTS = (
 """The kinds of random requests. A change is drawn twice as often."""
 
 
-class Disturbance(Generic[MessageT]):
+class Disturbance[MessageT: RoutedMessage]:
     """Chooses the moves of one short random fault in ``run``, whose leader is ``leader``."""
 
     def __init__(self, run: Run[MessageT], leader: NodeId, chance: Random) -> None:

@@ -12,8 +12,6 @@ for a pure step function (``is_white_box``). An adapter can rule out some reason
 capability, such as ``resends_snapshots``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 

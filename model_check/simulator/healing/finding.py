@@ -7,25 +7,23 @@ The servers in ``stall.down`` stay disconnected throughout the phase, since the 
 without them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator, Sequence
 from dataclasses import replace
-from typing import Generic, NamedTuple
+from typing import NamedTuple
 
 from model_check.findings.stall import PROGRESS, Stall
 from model_check.simulator.healing.cluster import RunningCluster
 from model_check.simulator.healing.symptoms import symptom_of
 from model_check.simulator.healing.unmet import UnmetGoal
 from model_check.simulator.run import Run
-from model_check.simulator.servers import MessageT
+from model_check.simulator.servers import RoutedMessage
 from spec.describe import servers_text
 
 SHOWN_PERIODS = 3
 """The number of periods that a finding shows if nothing repeats."""
 
 
-class PeriodEnd(NamedTuple, Generic[MessageT]):
+class PeriodEnd[MessageT: RoutedMessage](NamedTuple):
     """A copy of the run at the end of a period, with its first unmet goal."""
 
     run: Run[MessageT]
@@ -37,7 +35,7 @@ class PeriodEnd(NamedTuple, Generic[MessageT]):
     recovery from that loss."""
 
 
-def with_stall(
+def with_stall[MessageT: RoutedMessage](
     period_ends: Sequence[PeriodEnd[MessageT]], stall: Stall, *, is_endless: bool
 ) -> Run[MessageT]:
     """Return the run up to the end of its first cycle, marked with ``stall`` and an explanation.
@@ -47,7 +45,9 @@ def with_stall(
     Any other finding is *bounded*: it holds for the time that was tried.
     """
     exact = next(_equal_pairs([period_end.state for period_end in period_ends]), None)
-    repetition = exact or _repeating_block([*map(_kinds_between, period_ends, period_ends[1:])])
+    repetition = exact or _repeating_block(
+        [*map(_kinds_between, period_ends, period_ends[1:], strict=False)]
+    )
     shown = min(SHOWN_PERIODS, len(period_ends) - 1) if repetition is None else repetition[1]
     run = period_ends[shown].run.copy()
     cycle_start = None if repetition is None else len(period_ends[repetition[0]].run.moves)
@@ -107,7 +107,9 @@ def _equal_pairs(keys: Sequence[Hashable]) -> Iterator[tuple[int, int]]:
     )
 
 
-def _kinds_between(first: PeriodEnd[MessageT], second: PeriodEnd[MessageT]) -> object:
+def _kinds_between[MessageT: RoutedMessage](
+    first: PeriodEnd[MessageT], second: PeriodEnd[MessageT]
+) -> object:
     """Return the moves of one period without their terms and indexes: server, event and link."""
     moves = second.run.moves[len(first.run.moves) :]
     return tuple(

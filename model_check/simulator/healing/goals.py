@@ -20,10 +20,8 @@ which says what the idle cluster is asked first. An `UnmetGoal` names the reques
   one, and the transfer if a core has accepted one.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Hashable, Iterator
-from typing import Generic, NamedTuple
+from typing import NamedTuple
 
 from model_check.findings.stall import HealingWorkload
 from model_check.simulator.healing.changes import ChangeGoals
@@ -33,7 +31,7 @@ from model_check.simulator.healing.reads import ReadGoals
 from model_check.simulator.healing.transfers import TransferGoal
 from model_check.simulator.healing.unmet import UnmetGoal
 from model_check.simulator.run import NEW_COMMAND, Run
-from model_check.simulator.servers import MessageT
+from model_check.simulator.servers import RoutedMessage
 from raft_ref import (
     AppendEntries,
     Apply,
@@ -59,7 +57,7 @@ IDLE_PERIODS = 2
 count the votes of its election."""
 
 
-def workloads(run: Run[MessageT]) -> list[HealingWorkload]:
+def workloads[MessageT: RoutedMessage](run: Run[MessageT]) -> list[HealingWorkload]:
     """Return the workloads, other than "none", whose requests can be made in ``run``."""
     applies: dict[HealingWorkload, bool] = {
         "all": True,
@@ -83,7 +81,7 @@ class Asked(NamedTuple):
     """False once the leader has sent heartbeats by which it cannot learn that a follower lags."""
 
 
-class Goals(RunningCluster, Generic[MessageT]):
+class Goals[MessageT: RoutedMessage](RunningCluster):
     """The goals of ``run`` from now on, without the servers that are ``down``."""
 
     def __init__(

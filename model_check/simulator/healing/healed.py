@@ -8,13 +8,10 @@ stall or violation is left in `RunHealer.finding`, for the search to collect.
 Healing has its own random generator and budget, so it does not change the runs of the search.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, field
 from random import Random
-from typing import Generic
 
 from model_check.findings.signature import Signature, covering
 from model_check.findings.stall import HealingWorkload
@@ -26,7 +23,7 @@ from model_check.simulator.healing.goals import workloads
 from model_check.simulator.healing.healer import Healing
 from model_check.simulator.healing.phase import heal
 from model_check.simulator.run import Run
-from model_check.simulator.servers import MessageT
+from model_check.simulator.servers import RoutedMessage
 from raft_ref import NodeId
 
 HEALING_SHARE = 0.5
@@ -58,7 +55,7 @@ class Healed:
     """The number of phases in which a correct Raft need not have reached the goals, by reason."""
 
 
-class RunHealer(Generic[MessageT]):
+class RunHealer[MessageT: RoutedMessage]:
     """Heals some of the runs that it is offered, and counts the phases in ``healed``. The same
     ``seed`` gives the same choices. A violation whose label is ``ignored`` is no finding."""
 

@@ -16,13 +16,10 @@ When the time is up, three further attempts rule out bad timing before a stall i
 3. The *uncertain* election timers fire: those that a leader may or may not have reset.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict, deque
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from functools import partial
-from typing import Generic
 
 from model_check.findings.stall import PROGRESS, HealingWorkload, Stall
 from model_check.simulator.healing import exemptions
@@ -34,7 +31,7 @@ from model_check.simulator.healing.timers import PhaseTimers, Timeout
 from model_check.simulator.healing.unmet import GoalMissed, UnmetGoal
 from model_check.simulator.polling import poll_in
 from model_check.simulator.run import Run, RunMove, SentMessage
-from model_check.simulator.servers import MessageT
+from model_check.simulator.servers import RoutedMessage
 from model_check.simulator.stabilize import Stabilized, stabilize
 from raft_ref import (
     Compact,
@@ -64,7 +61,7 @@ LOGS_GROW = "the log keeps growing by entries that no client has asked for"
 
 
 @dataclass(frozen=True)
-class Healing(Generic[MessageT]):
+class Healing[MessageT: RoutedMessage]:
     """The result of a healing phase."""
 
     run: Run[MessageT]
@@ -94,7 +91,7 @@ class _Deposed(Exception):
     leader of a stalled cluster."""
 
 
-class PhaseHealer(Generic[MessageT]):
+class PhaseHealer[MessageT: RoutedMessage]:
     """Runs one healing phase after ``run``, without the servers that are ``down``.
 
     ``workload`` names the requests that the recovered cluster must serve. The ``pulling`` servers

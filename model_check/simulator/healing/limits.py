@@ -7,8 +7,6 @@ large cluster gets the same time as a small cluster, but the time starts again w
 makes progress, for example by storing one more of the missing entries.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator
 from typing import Any
 

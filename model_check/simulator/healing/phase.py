@@ -18,8 +18,6 @@ are reached, or at its `limits`. It has no random choices, so a replay repeats i
 wait, not a proof, unless a core returns to a state that it had before.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from model_check.findings.lasting_fault import LastingFault
@@ -30,7 +28,7 @@ from model_check.simulator.healing.goals import workloads
 from model_check.simulator.healing.healer import Healing, PhaseHealer
 from model_check.simulator.healing.lasting.phase import heal_despite
 from model_check.simulator.run import Run
-from model_check.simulator.servers import MessageT, Servers
+from model_check.simulator.servers import RoutedMessage, Servers
 from raft_ref import NodeId
 from raft_ref.event_kinds import EVENT_KINDS
 from raft_ref.features import events_of
@@ -43,7 +41,7 @@ _NEEDED = "current_term", "role", "log", "commit_index", *_NEEDED_EVENTS
 """The fields and events that an adapter must provide for a healing phase."""
 
 
-def lacking(servers: Servers[MessageT]) -> tuple[str, ...]:
+def lacking[MessageT: RoutedMessage](servers: Servers[MessageT]) -> tuple[str, ...]:
     """Return the fields and events that ``servers`` lack for a healing phase. A timer that cannot
     be fired would make a correct implementation look stuck."""
     checker = servers.checks.checker
@@ -53,7 +51,7 @@ def lacking(servers: Servers[MessageT]) -> tuple[str, ...]:
     return tuple(name for name in dict.fromkeys(needed) if name in missing)
 
 
-def heal(
+def heal[MessageT: RoutedMessage](
     run: Run[MessageT],
     down: frozenset[NodeId] = frozenset(),
     *,
@@ -111,7 +109,7 @@ def heal(
     return healing
 
 
-def heal_again(
+def heal_again[MessageT: RoutedMessage](
     run: Run[MessageT],
     stall: Stall,
     before_each: Callable[[], None],
@@ -135,7 +133,7 @@ def heal_again(
     )
 
 
-def with_phase_of(
+def with_phase_of[MessageT: RoutedMessage](
     stall: Stall | None, run: Run[MessageT], before_each: Callable[[], None] = lambda: None
 ) -> Run[MessageT]:
     """Return ``run`` after a healing phase like that of ``stall``. Without a stall, or if ``run``

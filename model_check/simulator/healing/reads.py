@@ -4,10 +4,8 @@ Followers get a new read only if the implementation has follower reads. Less is 
 library than of a core (``is_white_box``), whose whole state is visible.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple
 
 from model_check.findings.stall import StuckRead
 from model_check.simulator.healing.unmet import UnmetGoal
@@ -21,7 +19,7 @@ MOST_READS = 3
 """The maximum number of new reads that wait at one server. A read is retried up to this limit,
 because some correct servers drop a read silently."""
 
-_ReadingMember: TypeAlias = tuple[NodeId, bool, bool]
+type _ReadingMember = tuple[NodeId, bool, bool]
 """A server, whether it is a voter, and whether the leader alone is a quorum. Reads take other code
 paths if either fact changes, so the server is then asked again."""
 

@@ -4,8 +4,6 @@ Once the bug is fixed, the final fault-free phase has other messages, and may be
 actions before the phase are repeated, and the phase is run anew.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from typing import cast

@@ -11,8 +11,6 @@ and returns the first pattern that fits. For example, if the follower keeps refu
 symptom is ``append-refused``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 

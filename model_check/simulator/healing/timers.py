@@ -15,18 +15,15 @@ A candidate that ignores three AppendEntries of its own term within a period, an
 sender, is reported as a stall, although its election may succeed.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Hashable, Iterator
 from itertools import filterfalse
-from typing import Generic, TypeAlias
 
 from model_check.simulator.healing.contacts import LeaderContacts
 from model_check.simulator.healing.goals import Goals
 from model_check.simulator.healing.unmet import GoalMissed, UnmetGoal
 from model_check.simulator.run import Run, RunMove
-from model_check.simulator.servers import MessageT
+from model_check.simulator.servers import RoutedMessage
 from raft_ref import (
     Candidate,
     ContactLost,
@@ -48,10 +45,12 @@ MOST_IGNORED = 2
 IN_A_ROW = 4
 """The number of consecutive election timeouts that each server gets in `PhaseTimers.repeated`."""
 
-Timeout: TypeAlias = tuple[NodeId, EnvironmentEvent]
+Timeout = tuple[NodeId, EnvironmentEvent]
 
 
-def request_timeouts(run: Run[MessageT], node: NodeId) -> Iterator[EnvironmentEvent]:
+def request_timeouts[MessageT: RoutedMessage](
+    run: Run[MessageT], node: NodeId
+) -> Iterator[EnvironmentEvent]:
     """Yield the request timeout of a server, and then the adapter's own events of that kind."""
     servers = run.servers
     if RequestTimeout not in servers.events:
@@ -64,7 +63,7 @@ def request_timeouts(run: Run[MessageT], node: NodeId) -> Iterator[EnvironmentEv
             yield kind.event(argument)
 
 
-class PhaseTimers(Generic[MessageT]):
+class PhaseTimers[MessageT: RoutedMessage]:
     """The timers of the ``linked`` servers, which are those that are not down. Each timeout that a
     method yields must be taken, with all messages that follow from it, before the next is asked
     for. The ``pulling`` servers are assumed to fetch their entries."""

@@ -8,8 +8,6 @@ adapter does not show, such as priorities. A core may refuse only if it has acce
 this run: once it has, it is known to support transfers.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple
 

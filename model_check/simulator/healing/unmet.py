@@ -5,8 +5,6 @@ A test run ends with a fault-free *healing phase*, in which the cluster must rea
 first unmet goal, and reports that goal if the time runs out.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from model_check.findings.promises import LibraryPromise

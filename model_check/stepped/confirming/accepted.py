@@ -5,11 +5,8 @@ at the first violated property, and an accepted one would hide whatever follows 
 ``raft-ref conform`` has `ReplayBaseline` play the run again with that property ignored.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import replace
-from typing import TypeVar
 
 from model_check.findings.signature import Baseline, covering
 from model_check.stepped.confirming.finding import ReplayedViolation, cut_after, monitored_steps
@@ -20,8 +17,6 @@ from model_check.stepped.setup import AdapterSetup
 from spec.monitor.run import rule_violations
 from spec.properties import PROPERTY_NAMES
 
-_R = TypeVar("_R")
-
 
 class ReplayBaseline:
     """Applies the ``entries`` of a baseline to one saved run."""
@@ -31,9 +26,9 @@ class ReplayBaseline:
         self.seen: set[int] = set()
         """The indexes of the entries that have accepted a violation."""
 
-    def played_on(
-        self, play: Callable[[AdapterSetup], _R], first: _R, replayed: Callable[[_R], ReplayResult]
-    ) -> _R:
+    def played_on[R](
+        self, play: Callable[[AdapterSetup], R], first: R, replayed: Callable[[R], ReplayResult]
+    ) -> R:
         """Return the result of a replay that goes on past accepted violations of properties.
 
         ``first`` is the result of ``play`` with all checks, and ``replayed`` extracts the run from

@@ -6,13 +6,10 @@ adapter is wrong, they may find a run that cannot happen. So `confirm` takes the
 without shortcuts. If a step differs, the adapter is blamed, and not the Raft.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from contextlib import closing
 from dataclasses import replace
 from operator import attrgetter
-from typing import TypeAlias
 
 from model_check.stepped.confirming.determinism import NotRepeated, RunInputs
 from model_check.stepped.confirming.difference import difference
@@ -31,7 +28,7 @@ from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.protocol.schedule import local_event
 from raft_ref import NodeId
 
-Histories: TypeAlias = Callable[[NodeId, ObservedState], Sequence[AdapterEvent]]
+type Histories = Callable[[NodeId, ObservedState], Sequence[AdapterEvent]]
 """Returns the earlier events after which a server's steps in a state were learnt."""
 
 

@@ -9,12 +9,9 @@ Each process takes the run several times, with resets in between. Every such *pa
 the first (`first_difference`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import closing, suppress
 from dataclasses import dataclass, replace
-from typing import TypeAlias
 
 from model_check.kernel.actions import Occur
 from model_check.simulator.servers import ServersUnusable
@@ -43,7 +40,7 @@ is low, since an adapter with incomplete fingerprints pays for it in every searc
 PASSES = 3
 """How often each process takes the run, with resets in between."""
 
-_Pass: TypeAlias = Sequence[AdapterStep | StepFailed]
+type _Pass = Sequence[AdapterStep | StepFailed]
 """The initial state of each server, then the result of each event up to the first failure."""
 
 

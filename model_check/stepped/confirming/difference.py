@@ -5,8 +5,6 @@ If a repeated step has another result, the error message has the paths of the fi
 as ``state.log[1].term: 2, before: 1``.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterator
 from itertools import zip_longest

@@ -6,8 +6,6 @@ A search goes on after a failed step. It reports each kind of failure once, unde
 'Totality: panic tocommit is out of range lastIndex'
 """
 
-from __future__ import annotations
-
 import re
 
 from model_check.findings.crashes import FATAL

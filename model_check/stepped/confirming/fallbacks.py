@@ -4,13 +4,10 @@ Such a deviation is a *fallback*: it is allowed only once a run needs it. A fall
 finding if the finding's run is legal with it. See `spec.monitor.fallbacks`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from copy import copy
 from dataclasses import replace
 from functools import partial
-from typing import TypeVar
 
 from model_check.stepped.confirming.finding import ReplayedViolation, cut_after, monitored_steps
 from model_check.stepped.confirming.result import AdapterResult
@@ -19,8 +16,6 @@ from spec.monitor.fallbacks import FallbackChoice, Fallbacks, ViolatingRun, fits
 from spec.monitor.profiles import REPLACING, Profile
 from spec.monitor.run import rule_violations
 from spec.rules import RULES_BY_ID
-
-R = TypeVar("R")
 
 
 def first_breach(finding: ReplayedViolation) -> ReplayedViolation | None:
@@ -68,7 +63,7 @@ def needs_escalation(
     return trial.profile == setup.profile
 
 
-def with_fallbacks(
+def with_fallbacks[R](
     judge: Callable[[AdapterSetup], R],
     setup: AdapterSetup,
     fallbacks: Fallbacks,

@@ -1,7 +1,5 @@
 """A finding about a stepped Raft: a run with a violation, and the first rule that it breaks."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 

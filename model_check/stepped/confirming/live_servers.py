@@ -4,8 +4,6 @@ Searches answer most steps from what the adapter has replied before. `confirm` u
 instead, to make sure that a violating run really happens.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterator
 from dataclasses import replace

@@ -6,8 +6,6 @@ states, in `RunLosses` or in a `model_check.simulator.run.Run`. A search that me
 it within the states, by `with_losable`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import replace
 

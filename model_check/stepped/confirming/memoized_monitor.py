@@ -4,8 +4,6 @@ Played runs, shortening and searches for consequences repeat most of their steps
 has everything that the rules read, so it does not rely on the adapter's fingerprints.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable
 from functools import lru_cache
 

@@ -4,8 +4,6 @@ The adapter checks the promises in its library's documentation. A broken promise
 becomes the run's finding only if the run violates nothing else, or was saved for that promise.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

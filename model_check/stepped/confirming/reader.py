@@ -6,8 +6,6 @@ fingerprint of another known state. `taken` serves searches: it causes an event,
 translation of the reply. `step_in` reads a reply without a reader, and trusts no fingerprint.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable
 from dataclasses import replace
 from functools import lru_cache

@@ -4,11 +4,9 @@ A search's `model_check.simulator.run.Run` only names its violation. The finding
 independent check of the same actions, so a bug in `Run` cannot cause a false positive.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from model_check.findings.monitor import BaselineMonitor
 from model_check.kernel.counterexample import replay
@@ -33,7 +31,7 @@ from model_check.stepped.setup import AdapterSetup, judgeable, with_features
 from raft_ref import NodeId
 from spec.monitor.run import RuleViolation
 
-TakeStep: TypeAlias = Callable[[NodeId, ObservedState, AdapterEvent], AdapterOutcome]
+type TakeStep = Callable[[NodeId, ObservedState, AdapterEvent], AdapterOutcome]
 
 
 class Rechecked(NamedTuple):

@@ -4,8 +4,6 @@ A *stepped* Raft runs behind an adapter, which causes one event at a time. A *fi
 violation together with its run. A *stall* is a lack of progress in a run's final, fault-free phase.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Mapping
 from dataclasses import dataclass

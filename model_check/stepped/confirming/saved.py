@@ -7,11 +7,8 @@ shows. If the run was saved for a rule that it breaks several times, `at_last_br
 breach.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
-from typing import TypeVar
 
 from model_check.findings.promises import is_promise
 from model_check.findings.stall import PROGRESS
@@ -24,10 +21,8 @@ from spec.monitor.run import rule_violations
 from spec.properties import PROPERTY_NAMES
 from spec.rules import RULES_BY_ID
 
-R = TypeVar("R")
 
-
-def up_to_finding(
+def up_to_finding[R](
     name: str, play: Callable[[AdapterSetup], R], first: R, replayed: Callable[[R], ReplayResult]
 ) -> R:
     """Return a result of ``play`` that shows the violation of ``name``.

@@ -6,11 +6,9 @@ or from a table of earlier replies. `AdapterMonitor` translates each step into t
 raft-ref's own Raft, so that the same properties apply.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable, Iterator
 from functools import cached_property
-from typing import TypeAlias, cast
+from typing import cast
 
 from model_check.encoding.cache import BoundedCache
 from model_check.encoding.messages import AdapterMessage
@@ -39,12 +37,12 @@ from spec.milestones import RaftMilestone, reachable_milestones
 from spec.observation.extensions.disk import disk_of, from_durable_state
 from spec.property_forms import Milestone, Property, Step
 
-AdapterSystem: TypeAlias = System[
+type AdapterSystem = System[
     ObservedState, AdapterEvent, AdapterOutput, AdapterMessage, object, Memory
 ]
-AnyAdapterNode: TypeAlias = Node[ObservedState, AdapterEvent, AdapterOutput, AdapterMessage]
+type AnyAdapterNode = Node[ObservedState, AdapterEvent, AdapterOutput, AdapterMessage]
 """An `AdapterNode`, or a node that wraps one."""
-AdapterMilestone: TypeAlias = Milestone[ObservedState, AdapterEvent, AdapterOutput]
+type AdapterMilestone = Milestone[ObservedState, AdapterEvent, AdapterOutput]
 _EVENTS: dict[str, type] = {**EVENT_TYPES, "disk": WriteCompleted}
 
 

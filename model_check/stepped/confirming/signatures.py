@@ -5,8 +5,6 @@ restart. `signatures_of` feeds the run's steps to a `BaselineMonitor`, which tra
 It returns a signature for each broken rule on the way, and those of the finding itself.
 """
 
-from __future__ import annotations
-
 from model_check.findings.monitor import BaselineMonitor
 from model_check.findings.promises import PromiseViolation
 from model_check.findings.signature import RunSignatures, Signature

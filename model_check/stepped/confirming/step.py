@@ -15,11 +15,9 @@ An *adapter* runs another Raft one event at a time, and the *core* is raft-ref's
 pending.
 """
 
-from __future__ import annotations
-
 from dataclasses import field, replace
 from itertools import takewhile
-from typing import TypeVar, cast
+from typing import cast
 
 from model_check.encoding.decoding import AdapterProtocolError
 from model_check.encoding.messages import TERMLESS_HEARTBEAT, AdapterMessage, understood
@@ -247,10 +245,9 @@ def _to_state_machine(learnt: AdapterStep) -> tuple[Apply | Restore, ...]:
     return (*covered, restored, *applied[len(covered) :])
 
 
-_S = TypeVar("_S", bound=NodeState)
-
-
-def in_core_terms(step: Step[_S, AdapterEvent, AdapterOutput]) -> MonitoredStep:
+def in_core_terms[S: NodeState](
+    step: Step[S, AdapterEvent, AdapterOutput],
+) -> MonitoredStep:
     """Translate an adapter's step into the core's types, dropping messages of unknown kinds."""
     return monitored_step(step.node, step.before, step.event, step.after, step.outputs)
 

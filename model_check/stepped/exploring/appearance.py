@@ -3,8 +3,6 @@
 The *appearance* of a state is all of it but its fingerprint. Rules and properties read no more.
 """
 
-from __future__ import annotations
-
 from dataclasses import fields
 
 from model_check.kernel.interning import Numbering

@@ -5,8 +5,6 @@ two leaders is more convincing, but is often beyond the bounds of the first sear
 and played runs call `escalation`, which looks for one by `model_check.simulator.consequences`.
 """
 
-from __future__ import annotations
-
 from contextlib import closing
 
 from model_check.findings.stall import PROGRESS
@@ -14,7 +12,7 @@ from model_check.kernel.monitor import TOTALITY
 from model_check.simulator.consequences.guides import ClusterShape, guide_of, known_guides
 from model_check.simulator.consequences.search import ConsequenceSearch
 from model_check.simulator.run import Run
-from model_check.simulator.servers import MessageT
+from model_check.simulator.servers import RoutedMessage
 from model_check.simulator.shorten import shortened
 from model_check.stepped.confirming.finding import ReplayedViolation, monitored_steps
 from model_check.stepped.protocol.observed import AdapterReplay
@@ -75,7 +73,9 @@ def escalation(
         return confirmed(setup, run) if has_other_cause else finding
 
 
-def _typical(search: ConsequenceSearch[MessageT], properties: set[str]) -> Run[MessageT] | None:
+def _typical[MessageT: RoutedMessage](
+    search: ConsequenceSearch[MessageT], properties: set[str]
+) -> Run[MessageT] | None:
     """The first run that violates one of these ``properties``, or else the first of all."""
     first: Run[MessageT] | None = None
     for run in search.violating_runs(STEPS):

@@ -7,10 +7,8 @@ they work on numbers: `NumberedSteps` numbers the table once. The monitor sees o
 shape and evidence.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable, Iterator
-from typing import TypeAlias, cast
+from typing import cast
 
 from model_check.encoding.messages import AdapterMessage
 from model_check.kernel.contracts import attempt
@@ -26,11 +24,11 @@ from raft_ref import NodeId, NodeState
 from spec.observation.evidence import Evidence
 from spec.property_forms import Step
 
-EvidenceStep: TypeAlias = Step[NodeState, AdapterEvent, AdapterOutput]
+type EvidenceStep = Step[NodeState, AdapterEvent, AdapterOutput]
 """A step between two states with evidence."""
-_NumberedStep: TypeAlias = tuple[NodeId, int, int]
+type _NumberedStep = tuple[NodeId, int, int]
 """A server, and the numbers of its state and of an event."""
-_Position: TypeAlias = tuple[int, int]
+type _Position = tuple[int, int]
 """The numbers of a state and of its evidence."""
 
 

@@ -17,8 +17,6 @@ guarantee in the library's documentation, which the adapter checks. The *baselin
 findings that the user has accepted. A field is *hidden* if the adapter does not report it.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack

@@ -5,8 +5,6 @@ A fingerprint is any text. Most are JSON, or what a language prints for an objec
 commas or spaces, and put ``=`` or ``:`` after a name. So one lenient reader serves for all.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass, field
 

@@ -6,8 +6,6 @@ events between two of these occurrences. Within the bounds, a correct server soo
 state that it had before. If it never does, the fields that keep changing are named.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -5,8 +5,6 @@ to that state, and then causes the event. This works only if a server is a deter
 its events. So every repeated step is verified to have the same outcome as before.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterable, Sequence
 from concurrent.futures import Executor, Future, ThreadPoolExecutor, wait
@@ -14,7 +12,6 @@ from functools import cache
 from math import inf
 from pathlib import Path
 from threading import Event
-from typing import TypeAlias
 
 from model_check.encoding.decoding import AdapterProtocolError
 from model_check.stepped.confirming.confirm import confirm
@@ -30,8 +27,8 @@ from model_check.stepped.protocol.step_failure import RESET, StepFailed
 from model_check.support.deadline import Deadline
 from raft_ref import NodeId
 
-_Past: TypeAlias = list[tuple[AdapterEvent, AdapterStep]]
-_PastOf: TypeAlias = Callable[[NodeId, ObservedState], _Past]
+type _Past = list[tuple[AdapterEvent, AdapterStep]]
+type _PastOf = Callable[[NodeId, ObservedState], _Past]
 """Returns the events and steps that led a server to a state, like `Table.history`."""
 
 

@@ -8,8 +8,6 @@ exceeds them. A crash is only noted in `failures`, so that the exploration goes 
 that crash, the caller sets `failing` and explores again. `ScheduledNode` serves replays.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from math import inf

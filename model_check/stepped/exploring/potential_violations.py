@@ -16,8 +16,6 @@ explored, the monitor's evidence must be part of its state, which may mean a hun
 states.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field, fields, replace

@@ -5,8 +5,6 @@ process of its adapter. If it has changed since the run was saved, an action may
 and the replay stops there.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable
 from dataclasses import replace

@@ -5,8 +5,6 @@ step. `TableSearches.explore` gives each search the reductions that the user has
 starts over if the learnt steps show that the search is too coarse, or cannot end.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 

@@ -7,13 +7,10 @@ A table can be kept in a `table_file`. Every step is written as soon as it is le
 interrupted exploration loses nothing, and the next exploration continues where it ended.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from hashlib import sha256
 from pathlib import Path
-from typing import TypeAlias
 
 import msgspec
 
@@ -30,7 +27,7 @@ from model_check.stepped.protocol.replies import AnyEventReply, EventReply, Init
 from model_check.stepped.protocol.schedule import decode_local_event, encode_local_event
 from raft_ref import NodeId, Restart
 
-LocalEvent: TypeAlias = tuple[NodeId, ObservedState, AdapterEvent]
+type LocalEvent = tuple[NodeId, ObservedState, AdapterEvent]
 """An event at a server, with the state of the server before it."""
 
 
@@ -63,7 +60,7 @@ class Table(StepReader):
         """For each state, the row of that step in the file; 0 for an initial state."""
 
     def _interned(self, messages: list[AdapterMessage]) -> tuple[AdapterMessage, ...]:
-        return tuple(map(self._messages.setdefault, messages, messages))
+        return tuple(map(self._messages.setdefault, messages, messages, strict=True))
 
     @staticmethod
     def of(adapter: Adapter, cluster: Cluster, path: Path | None = None) -> Table:

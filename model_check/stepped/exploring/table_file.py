@@ -8,12 +8,9 @@ The file is a cache: a table that cannot be trusted is emptied. A file that is n
 never changed.
 """
 
-from __future__ import annotations
-
 import sqlite3
 from collections.abc import Mapping
 from pathlib import Path
-from typing import TypeAlias
 
 TABLE_VERSION = "3"
 
@@ -21,7 +18,7 @@ SETTINGS = ("servers", "voters", "options")
 """The parts of an identity that the user chooses. A table that differs only in these is still
 trusted, and is kept."""
 
-StepRow: TypeAlias = tuple[int, int, int, str, bytes | None, str | None]
+type StepRow = tuple[int, int, int, str, bytes | None, str | None]
 """The columns of ``steps``."""
 
 _IDENTITY = "CREATE TABLE identity (name TEXT PRIMARY KEY, value TEXT NOT NULL)"

@@ -6,11 +6,9 @@ only with a *witness*: a run that ends by breaking the rule. If a complete searc
 step is harmless within the bounds.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import TypeAlias, cast
+from typing import cast
 
 from model_check.encoding.messages import AdapterMessage
 from model_check.kernel.counterexample import replay, replayed
@@ -34,7 +32,7 @@ from spec.monitor.run import RunMonitor
 from spec.properties import RaftStep
 from spec.property_forms import StepProperty
 
-Explore: TypeAlias = Callable[[AdapterSystem], Exploration[AdapterEvent, AdapterMessage]]
+type Explore = Callable[[AdapterSystem], Exploration[AdapterEvent, AdapterMessage]]
 """Explores a system within the budget of the check."""
 
 

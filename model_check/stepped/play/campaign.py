@@ -12,8 +12,6 @@ implementation. A *milestone* is a kind of step, such as a commit, that runs mus
 to mean much.
 """
 
-from __future__ import annotations
-
 import os
 import time
 from collections import Counter, deque

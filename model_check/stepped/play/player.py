@@ -15,15 +15,13 @@ The *core* is raft-ref's own Raft, and a *mutant* is that core with a planted bu
 guarantee in the library's documentation. A violation is *accepted* if the user's baseline lists it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import lru_cache, partial
 from itertools import filterfalse
 from random import Random
-from typing import TypeAlias, cast
+from typing import cast
 
 from model_check.encoding.messages import AdapterMessage
 from model_check.findings.promises import is_promise
@@ -61,7 +59,7 @@ from spec.observation.extensions.disk import from_durable_state
 from spec.properties import RaftStep
 from spec.rules import RULES_BY_ID
 
-Script: TypeAlias = Callable[[RecordingDriver], None]
+type Script = Callable[[RecordingDriver], None]
 """Takes the moves of one run."""
 
 

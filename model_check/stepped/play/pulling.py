@@ -6,8 +6,6 @@ of one message of the core. `cause_divergence` extends a finished run, so that a
 truncate its log.
 """
 
-from __future__ import annotations
-
 from functools import partial
 
 from model_check.encoding.messages import PULL_KINDS, AdapterMessage

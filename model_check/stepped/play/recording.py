@@ -8,10 +8,8 @@ An *adapter* runs another Raft one event at a time. A *due* event is other work 
 pending, such as a task that is ready. A *milestone* is a kind of step, such as a commit.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
-from typing import TypeAlias, cast
+from typing import cast
 
 from model_check.encoding.messages import FIGURE_2_KINDS, PULL_KINDS, AdapterMessage
 from model_check.kernel.actions import Lose, Occur
@@ -37,7 +35,7 @@ from raft_ref.event_kinds import EnvironmentEvent
 from spec.monitor.run import MonitoredStep
 from spec.observation.events import may_bring_evidence
 
-AdapterMove: TypeAlias = RunMove[AdapterMessage]
+type AdapterMove = RunMove[AdapterMessage]
 
 SCRIPTED_KINDS = FIGURE_2_KINDS.union(PULL_KINDS)
 """The kinds of messages whose arrival a run of the core decides."""

@@ -9,11 +9,9 @@ has the traces of a suite of test vectors.
 If only some servers are voters at the start, the runs without changes take place among those.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
-from typing import Literal, TypeAlias, get_args
+from typing import Literal, get_args
 
 from model_check.kernel.means import ADDRESS_HELP
 from model_check.kernel.option import option
@@ -26,10 +24,10 @@ from model_check.stepped.setup import AdapterSetup
 from model_check.support.deadline import Deadline
 from raft_ref.features import FEATURES
 
-SelectedRun: TypeAlias = Sequence[RaftAction] | SeededRun
+type SelectedRun = Sequence[RaftAction] | SeededRun
 """A run of the core, or one whose moves are chosen as it goes."""
-GeneratedKind: TypeAlias = Literal["mutants", "cover", RandomKind]
-ScheduleKind: TypeAlias = Literal[GeneratedKind, "vectors"]
+GeneratedKind = Literal["mutants", "cover", RandomKind]
+type ScheduleKind = Literal[GeneratedKind, "vectors"]
 SCHEDULE_KINDS: tuple[GeneratedKind, ...] = get_args(GeneratedKind)
 """The kinds that need no input from the user."""
 _FOR_FEATURES = {

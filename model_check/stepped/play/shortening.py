@@ -6,8 +6,6 @@ show another bug. `minimal_finding` then shortens the original run instead, and 
 labels.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 from typing import cast
 

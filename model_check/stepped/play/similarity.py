@@ -7,11 +7,8 @@ Runs that expose bugs are recorded on the core, and then played on the Raft unde
 really in flight.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import replace
-from typing import TypeAlias
 
 from model_check.encoding.messages import AdapterMessage, understood
 from raft_ref import (
@@ -30,7 +27,7 @@ from raft_ref import (
 )
 from spec.observation.extensions.pulling import Fetch, paper_type
 
-Similarity: TypeAlias = tuple[bool, int]
+type Similarity = tuple[bool, int]
 """How similar two messages are; a greater one is more similar.
 
 First, whether they have the same effect: both grant or both refuse, both carry entries or neither

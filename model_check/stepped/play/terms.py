@@ -5,8 +5,6 @@ terms. But where each term belongs to one server, as in openraft, a candidate mo
 next term. So two candidates of one term of the core have different terms there.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import replace
 

@@ -32,8 +32,6 @@ message is wanted that has not left yet, so that writes pile up, and crashes los
 thread that applies is as fast as the disk; a slow one takes its turns only at the end of the run.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from dataclasses import replace
 from operator import attrgetter

@@ -13,8 +13,6 @@ hung. A violation of the protocol raises `AdapterFailed`.
 ``repeat``, which takes many events and has only one reply.
 """
 
-from __future__ import annotations
-
 import hashlib
 import os
 import shutil

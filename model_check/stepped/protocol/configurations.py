@@ -4,8 +4,6 @@ If its adapter set them up with other members, two quorums might be disjoint fro
 correct Raft would be reported.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from model_check.encoding.decoding import AdapterProtocolError

@@ -4,10 +4,6 @@ The rules check such a step as if its event happened again. That is legal, since
 deliver a request twice, and an election timer may fire at any time.
 """
 
-from __future__ import annotations
-
-from typing import TypeAlias
-
 from model_check.encoding.messages import MessagePart
 from model_check.encoding.values import ProtocolPart
 
@@ -22,4 +18,4 @@ class ContinuedTimeout(ProtocolPart, frozen=True, kw_only=True, tag="election_ti
     """The step starts an election whose timer has expired earlier."""
 
 
-ContinuationPart: TypeAlias = ContinuedDelivery | ContinuedTimeout
+type ContinuationPart = ContinuedDelivery | ContinuedTimeout

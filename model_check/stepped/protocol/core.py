@@ -14,8 +14,6 @@ The *core* is raft-ref's own Raft. A *mutant* is that core with one bug from a c
 it; a *control* is a mutant whose change is harmless.
 """
 
-from __future__ import annotations
-
 import gc
 import sys
 from collections.abc import Hashable, Iterable, Mapping

@@ -5,8 +5,6 @@ application owes it, and as *offered* if it matters now. A *promise* is a guaran
 documentation, which the adapter checks. The adapter declares both at ``init``.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Iterable
 from difflib import get_close_matches

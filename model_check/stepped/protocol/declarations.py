@@ -5,10 +5,8 @@ fields, events and capabilities that it supports. These, with the basic fields a
 does not exclude, are what it *provides*. See ``spec/formats/adapter_protocol.md``.
 """
 
-from __future__ import annotations
-
 from functools import lru_cache
-from typing import Literal, TypeAlias, get_args
+from typing import Literal, get_args
 
 import msgspec
 from msgspec import UNSET, Struct
@@ -19,11 +17,11 @@ from raft_ref.events import ExtensionEvent
 from raft_ref.features import EXCLUSIVE, FEATURES, NEEDS, all_events_of, features_on, features_with
 from spec.observation.key_value import KEY_VALUE
 
-StateField: TypeAlias = Literal["current_term", "voted_for", "role", "log", "commit_index"]
+StateField = Literal["current_term", "voted_for", "role", "log", "commit_index"]
 """The fields of a state that an adapter gives, unless it lists them as unobservable."""
 BASIC_EVENTS = tuple(name for name, kind in EVENT_KINDS.items() if kind.is_basic)
 """The events that an adapter can cause, unless it lists them as unsupported."""
-OptionalName: TypeAlias = Literal["applied", "redirect", "disk", "answers"]
+OptionalName = Literal["applied", "redirect", "disk", "answers"]
 """The fields that an adapter gives only if it lists them. ``disk`` includes the event ``persist``.
 
 An extension of the protocol adds its names here, never to the two lists above, so that older

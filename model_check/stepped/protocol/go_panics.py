@@ -4,8 +4,6 @@ An adapter cannot recover a panic on a goroutine that its library has started. S
 described here as the Go protocol file describes a recovered one, so that both are the same finding.
 """
 
-from __future__ import annotations
-
 import re
 
 PANIC_EXIT_CODE = 2

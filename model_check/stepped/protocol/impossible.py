@@ -5,8 +5,6 @@ such a number counts as a failure of the server, like a crash. The types of the 
 limits.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import cache
 from typing import Any
@@ -32,7 +30,7 @@ def impossible_number(line: bytes, reply_type: type) -> tuple[str, bytes] | None
     try:
         data = msgspec.json.decode(line)
         found = [*_replace_impossible([data], 0, _type_info(reply_type), "")]
-    except (msgspec.DecodeError, UnicodeError, RecursionError):
+    except msgspec.DecodeError, UnicodeError, RecursionError:
         return None
     if not found:
         return None

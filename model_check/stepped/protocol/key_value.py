@@ -5,8 +5,6 @@ machine in the field ``key_value``. The types here define that JSON. `store_outp
 the outputs on which `spec.properties.key_value` checks the answers.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Literal
 

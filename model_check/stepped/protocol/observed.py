@@ -8,11 +8,9 @@ The types extend the core's by what only an adapter has: messages of unknown kin
 declares itself, and a *fingerprint* that stands for the state which it does not show.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field, replace
-from typing import Literal, TypeAlias, cast
+from typing import Literal, cast
 
 from model_check.encoding.decoding import AdapterProtocolError
 from model_check.encoding.messages import (
@@ -160,8 +158,8 @@ class Continued:
     """A `Receive` is a merged request (`spec.observation.held`), which no adapter has sent."""
 
 
-AdapterEvent: TypeAlias = EnvironmentEvent | Arrival
-AdapterOutput: TypeAlias = (
+type AdapterEvent = EnvironmentEvent | Arrival
+type AdapterOutput = (
     AdapterSend
     | Apply
     | NotLeader
@@ -175,9 +173,9 @@ AdapterOutput: TypeAlias = (
     | Continued
     | Acknowledged
 )
-AdapterOutcome: TypeAlias = Outcome[ObservedState, AdapterOutput, AdapterMessage]
-AdapterMoment: TypeAlias = Moment[ObservedState, AdapterEvent, AdapterOutput, AdapterMessage]
-AdapterReplay: TypeAlias = Replay[ObservedState, AdapterEvent, AdapterOutput, AdapterMessage]
+type AdapterOutcome = Outcome[ObservedState, AdapterOutput, AdapterMessage]
+type AdapterMoment = Moment[ObservedState, AdapterEvent, AdapterOutput, AdapterMessage]
+type AdapterReplay = Replay[ObservedState, AdapterEvent, AdapterOutput, AdapterMessage]
 
 
 def adapter_message(part: MessagePart, sender: NodeId) -> AdapterMessage:

@@ -6,8 +6,6 @@ To find overflows, runs begin in an *old* cluster, say in term 65,534
 snapshot for that. If it did so wrongly, the checks that follow would blame the Raft.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from msgspec import UNSET

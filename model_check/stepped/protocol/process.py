@@ -11,8 +11,6 @@ An *adapter* is a program that runs another Raft one event at a time, and speaks
 its standard input and output.
 """
 
-from __future__ import annotations
-
 import os
 import select
 import signal

@@ -4,9 +4,7 @@ Every line is checked against these types and those of `requests`, and the publi
 ``spec/formats/schemas/adapter.schema.json`` is generated from them.
 """
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Literal, TypeAlias, get_args
+from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Literal, get_args
 
 import msgspec
 from msgspec import UNSET, Meta, Struct, UnsetType
@@ -316,16 +314,16 @@ EVENT_REPLIES = {name: _reply_to(kind) for name, kind in EVENT_KINDS.items()}
 """The type of the reply to each event, by the event's name."""
 
 if TYPE_CHECKING:
-    AnyEventReply: TypeAlias = EventReply
+    AnyEventReply = EventReply
 else:
     AnyEventReply = union_of(ResetOk, RepeatOk, DeliverOk, CustomOk, *EVENT_REPLIES.values())
-AnyReply: TypeAlias = InitOk | AnyEventReply | CrashOk | SimulateOk | DecodeOk | ErrorReply
+AnyReply = InitOk | AnyEventReply | CrashOk | SimulateOk | DecodeOk | ErrorReply
 
 
 def looks_like_reply(line: bytes) -> bool:
     """Whether ``line`` is a JSON object with a ``type``, and so is meant as a reply."""
     try:
         return "type" in msgspec.json.decode(line, type=dict[str, msgspec.Raw])
-    except (msgspec.DecodeError, UnicodeError, RecursionError):
+    except msgspec.DecodeError, UnicodeError, RecursionError:
         escaped = with_escaped_text(line)
         return escaped != line and looks_like_reply(escaped)

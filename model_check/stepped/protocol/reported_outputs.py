@@ -6,8 +6,6 @@ types that the rules check. The fields that the adapter has declared at its star
 ``provided`` ones. A reply that contradicts them is the adapter's error, and no bug of the Raft.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from functools import lru_cache
 from typing import cast

@@ -5,8 +5,6 @@ must always show those that it has declared, the ``provided`` ones. Most replies
 state, so translations are cached.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable
 from dataclasses import replace
 from functools import lru_cache

@@ -6,11 +6,9 @@ each request, such as "deliver this message to server 2", and writes one in repl
 types, so their docstrings are published.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
-from typing import TYPE_CHECKING, Literal, TypeAlias
+from typing import TYPE_CHECKING, Literal
 
 import msgspec
 from msgspec import UNSET, Struct, UnsetType
@@ -110,7 +108,7 @@ class DeliverAgain(
 REPEATED_EVENTS = EventTypes(RepeatedEvent, "Again")
 
 if TYPE_CHECKING:
-    StandardEventPart: TypeAlias = RepeatedEvent
+    StandardEventPart = RepeatedEvent
 else:
     StandardEventPart = union_of(*REPEATED_EVENTS.types.values())
 
@@ -155,8 +153,8 @@ def repeated_event(event: EnvironmentEvent) -> RepeatedEvent:
 
 
 if TYPE_CHECKING:
-    _AnyRepeated: TypeAlias = RepeatedEvent
-    _OptionalEvent: TypeAlias = RepeatedEvent | None
+    _AnyRepeated = RepeatedEvent
+    _OptionalEvent = RepeatedEvent | None
 else:
     _OptionalEvent = union_of(type(None), CustomAgain, *REPEATED_EVENTS.types.values())
     _AnyRepeated = union_of(DeliverAgain, CustomAgain, *REPEATED_EVENTS.types.values())
@@ -209,7 +207,7 @@ class SimulatedMove(
 
 
 if TYPE_CHECKING:
-    AnyRequest: TypeAlias = InitRequest | SimulateRequest | DecodeRequest | NodeRequest
+    AnyRequest = InitRequest | SimulateRequest | DecodeRequest | NodeRequest
 else:
     AnyRequest = union_of(
         InitRequest,

@@ -6,8 +6,6 @@ replaces all servers, as it does between the runs of one search. A finding is st
 new process.
 """
 
-from __future__ import annotations
-
 import atexit
 from collections.abc import Sequence
 from contextlib import suppress

@@ -4,10 +4,8 @@ A schedule is a run as a list of actions that can be replayed; see
 ``spec/formats/schemas/schedule.schema.json``.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Annotated, Literal, TypeAlias
+from typing import TYPE_CHECKING, Annotated, Literal
 
 import msgspec
 from msgspec import UNSET, Meta, Struct, UnsetType
@@ -35,7 +33,7 @@ from raft_ref.event_kinds import EnvironmentEvent, kind_of
 from raft_ref.schema import Kind
 from raft_ref.support.limits import MAX_RUN_SERVERS
 
-AdapterAction: TypeAlias = Action[AdapterEvent, AdapterMessage]
+type AdapterAction = Action[AdapterEvent, AdapterMessage]
 
 DETERMINISM = "Determinism"
 """The finding of a schedule that shows nondeterminism. Its replay compares several processes."""
@@ -92,7 +90,7 @@ class CustomPart(EventPart, frozen=True, kw_only=True, tag="custom"):
 _EVENTS = EventTypes(EventPart, "Part")
 
 if TYPE_CHECKING:
-    ScheduledAction: TypeAlias = EventPart | ScheduledDelivery | ScheduledLoss
+    ScheduledAction = EventPart | ScheduledDelivery | ScheduledLoss
 else:
     ScheduledAction = union_of(
         *_EVENTS.types.values(), CustomPart, ScheduledDelivery, ScheduledLoss

@@ -5,11 +5,9 @@ unless raft-ref chooses. A *preset* is a named set of values. See
 ``spec/formats/adapter_settings.md``.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from msgspec import field
 
@@ -46,7 +44,7 @@ class SettingPart(ProtocolPart, frozen=True, kw_only=True):
         return SettingValue(self.option, self.name, self.default, self.values)
 
 
-ChosenSettings: TypeAlias = tuple[tuple[str, str], ...]
+ChosenSettings = tuple[tuple[str, str], ...]
 """The options by which raft-ref chooses settings. Without any, an adapter has its fixed values."""
 
 

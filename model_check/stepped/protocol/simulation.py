@@ -5,18 +5,16 @@ rates, and returns only the runs that it finds unusual. raft-ref replays these w
 (`model_check.stepped.simulation`). See ``spec/formats/adapter_simulation.md``.
 """
 
-from __future__ import annotations
-
-from typing import Annotated, Literal, TypeAlias
+from typing import Annotated, Literal
 
 from msgspec import Meta, Raw
 
 from model_check.encoding.values import NodeNumber, ProtocolPart
 from model_check.findings.stall import HealingWorkload
 
-_Probability: TypeAlias = Annotated[float, Meta(ge=0, le=1)]
-ActionTarget: TypeAlias = Literal["chosen", "other", "leader", "any_leader", "follower"]
-ActionSequel: TypeAlias = Literal["none", "some", "all"]
+_Probability = Annotated[float, Meta(ge=0, le=1)]
+type ActionTarget = Literal["chosen", "other", "leader", "any_leader", "follower"]
+type ActionSequel = Literal["none", "some", "all"]
 
 
 class SimulatedAction(ProtocolPart, frozen=True):

@@ -1,7 +1,5 @@
 """Measures how long this process waits for adapters, so that a slow check can say why."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 SLOW_STEP = 0.005

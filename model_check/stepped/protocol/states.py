@@ -5,8 +5,6 @@ that it cannot observe is left out (``UNSET``). `reported_state` translates the 
 The published schema of the protocol is generated from these types.
 """
 
-from __future__ import annotations
-
 from collections.abc import Set
 from typing import TYPE_CHECKING
 

@@ -4,8 +4,6 @@ That is a bug of the Raft. But the adapter is at fault if the server fails on a 
 repeats its *history*: events that it has handled before.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 

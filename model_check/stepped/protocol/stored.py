@@ -5,11 +5,8 @@ steps change none of them, so equal states are cached, and share one object. A l
 compressed, as *runs* of entries.
 """
 
-from __future__ import annotations
-
 from functools import lru_cache
 from itertools import accumulate
-from typing import TypeAlias
 
 import msgspec
 from msgspec import UnsetType
@@ -46,7 +43,7 @@ def persistent_state(name: str, part: StoredPart, provided: frozenset[str]) -> P
     return _stored(part.current_term, part.voted_for, tuple(part.log or ()), base)
 
 
-_Base: TypeAlias = tuple[int, int, ConfigurationPart | UnsetType]
+type _Base = tuple[int, int, ConfigurationPart | UnsetType]
 
 
 @lru_cache(maxsize=1 << 10)

@@ -5,11 +5,9 @@ timeout. `spec.extensions.timers` checks the resets. The samples show a Raft who
 random, and which may therefore split its votes for ever.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping, Sequence
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from model_check.stepped.protocol.declarations import ELECTION_TIMER
 from raft_ref import ResetElectionTimer
@@ -17,8 +15,8 @@ from spec.observation.extensions.timers import TimerUnobserved
 from spec.rule_forms import Rule
 from spec.rules import TIMER_RULES
 
-TimerEffect: TypeAlias = Literal["kept", "reset", "unknown"]
-TimerOutput: TypeAlias = ResetElectionTimer | TimerUnobserved
+type TimerEffect = Literal["kept", "reset", "unknown"]
+type TimerOutput = ResetElectionTimer | TimerUnobserved
 
 TIMER_OUTPUTS: Mapping[TimerEffect, tuple[TimerOutput, ...]] = {
     "kept": (),

@@ -1,7 +1,5 @@
 """Escapes text in a reply that is not Unicode, such as a Latin-1 file name in an exception."""
 
-from __future__ import annotations
-
 import json
 
 
@@ -18,7 +16,7 @@ def with_escaped_text(line: bytes) -> bytes:
         data = json.loads(line.decode(errors="surrogateescape"))
         escaped = _escaped(data)
         return line if escaped == data else json.dumps(escaped).encode()
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return line
 
 

@@ -5,8 +5,6 @@ is fixed, that phase has other messages. So only the actions before it are repea
 is run anew. `model_check.simulator.healing.replay` does the same for raft-ref's own Raft.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from contextlib import closing
 from dataclasses import replace

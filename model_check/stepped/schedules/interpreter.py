@@ -14,13 +14,11 @@ line asks for. An *accepted* violation is one that the user's baseline file list
 work that a server has pending, such as a task that is ready.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterator
 from contextlib import closing
 from dataclasses import dataclass, replace
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from model_check.encoding.decoding import AdapterProtocolError
 from model_check.encoding.messages import FIGURE_2_KINDS, AdapterMessage
@@ -68,9 +66,7 @@ from raft_ref import (
 from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import EnvironmentEvent
 
-ScheduleVerdict: TypeAlias = Literal[
-    "played", "violates", "failed-step", "unexpected", "inconclusive"
-]
+type ScheduleVerdict = Literal["played", "violates", "failed-step", "unexpected", "inconclusive"]
 MOST_SETTLED = 5000
 """The limit on the deliveries of one ``settle`` line: some servers answer each other for ever."""
 

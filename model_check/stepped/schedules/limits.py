@@ -5,8 +5,6 @@ promised to survive. It is shown to the user, but is no violation; see
 `model_check.simulator.availability.search`.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from model_check.findings.availability import AvailabilityLimit

@@ -6,8 +6,6 @@ line can also ask for the oldest or the newest. `interpreter` plays lines with i
 tests with it that a line selects the right message.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable
 from itertools import count, islice

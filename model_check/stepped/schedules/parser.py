@@ -6,8 +6,6 @@ goes to `_step`, and may end in a repetition, such as ``x3``. A *burst* stands f
 ``request 1 v3 to v67`` has one for each of these commands.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from dataclasses import replace
@@ -50,7 +48,6 @@ from spec.observation.observed_step import BARE_ROLES
 CAPACITY = 100_000
 """The capacity of a link, unless the schedule gives another."""
 
-# Python 3.11.2, which Debian 12 has, ignores a failed lookahead in a possessive group.
 _WORD = re.compile(r'#.*|"(?:[^"\\]++|\\.)*+"?|->|→|[=<>]|\S+?(?=->|[\s"#=<>→]|$)')
 _SERVER = re.compile("[Ss][0-9]+")
 _CHANGE = re.compile(r"(towards )?voters ([\d ]+)(?:outgoing ([\d ]+))?(?:learners ([\d ]+))?")
@@ -358,7 +355,7 @@ def _tests(words: list[str], kind: str | None) -> tuple[FieldTest, ...]:
         for name in words[::3]:
             if name not in known:
                 raise ValueError(f"{kind} has no field {name!r}; it has {', '.join(known)}")
-    return tuple(map(FieldTest, words[::3], words[1::3], map(_value, words[2::3])))
+    return tuple(map(FieldTest, words[::3], words[1::3], map(_value, words[2::3]), strict=False))
 
 
 def _value(word: str) -> object:

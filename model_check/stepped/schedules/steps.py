@@ -8,13 +8,11 @@ A *healing phase* is a fault-free stretch in which the cluster must make progres
 raft-ref's own Raft, and an *adapter* runs another one.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, field, replace
 from functools import partial
-from typing import Literal, NamedTuple, TypeAlias
+from typing import Literal, NamedTuple
 
 from model_check.encoding.messages import ADAPTER_TYPES, AdapterMessage
 from model_check.encoding.spelling import kind_spelt
@@ -190,7 +188,7 @@ class ExpectStep:
     test: FieldTest
 
 
-ScheduleStep: TypeAlias = EventStep | MessageStep | SettleStep | HealStep | ExpectStep
+type ScheduleStep = EventStep | MessageStep | SettleStep | HealStep | ExpectStep
 
 
 class ScheduleLine(NamedTuple):

@@ -12,8 +12,6 @@ A *schedule* is a text file with one event or delivery on each line
 another.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterable, Iterator

@@ -10,15 +10,13 @@ that Raft. A *fingerprint* is the adapter's text for a server's whole state. A *
 reason why the runs tested too little. A *preset* is a named set of the library's settings.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing, suppress
 from dataclasses import dataclass, replace
 from functools import partial
 from itertools import chain
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from model_check.encoding.messages import understood
 from model_check.findings.conditions import CUSTOM
@@ -53,7 +51,7 @@ from raft_ref.disk import WriteCompleted
 from spec.describe import members_text
 from spec.observation.key_value import KEY_VALUE, ReadValue
 
-SelfTestVerdict: TypeAlias = Literal["passed", "adapter-failed", "inconclusive"]
+type SelfTestVerdict = Literal["passed", "adapter-failed", "inconclusive"]
 
 CHECKS: dict[AdapterCheck, str] = {
     "protocol": "every reply is valid",

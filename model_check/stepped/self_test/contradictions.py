@@ -8,8 +8,6 @@ still be at fault, so the self-test is then inconclusive, and does not fail.
 Only ``raft-ref adapter test`` does this. ``conform`` shows the run that breaks the rule.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

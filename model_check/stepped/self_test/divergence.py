@@ -15,8 +15,6 @@ and just the adapter's reports are wrong. Only ``raft-ref adapter test`` does th
 those to the servers ``cut_off``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import closing
 from dataclasses import replace

@@ -7,8 +7,6 @@ reported, further runs try every value of every setting. These runs have fixed s
 every event has had an effect.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import closing, suppress
 from dataclasses import replace

@@ -6,8 +6,6 @@ In a cluster of another size, such a Raft counts wrong majorities. That is no bu
 example, if S1 asks only S2 and S3 in a cluster of seven, the Raft seems to have three built in.
 """
 
-from __future__ import annotations
-
 import re
 from contextlib import closing, suppress
 from dataclasses import replace

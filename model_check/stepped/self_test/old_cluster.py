@@ -5,8 +5,6 @@ adapter's self-test tries it with harmless numbers, so that a mistake of the ada
 reported as a bug of its Raft.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from model_check.raft.age import ClusterAge

@@ -13,11 +13,9 @@ repeats the recorded steps, and looks at what they have reached. S1 to S3 are th
 *apply turn* lets the thread that applies entries run, and a *due* event is other pending work.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterator
 from random import Random
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from model_check.encoding.messages import AdapterMessage
 from model_check.simulator.configurations import change_towards, last_members
@@ -316,7 +314,7 @@ class RunRecorder:
         return RecordedStep(node, before, self._histories[node], result)
 
 
-RunPlan: TypeAlias = Callable[[RunRecorder], Iterator[RecordedStep]]
+type RunPlan = Callable[[RunRecorder], Iterator[RecordedStep]]
 
 
 def directed_plans(init: InitOk) -> list[RunPlan]:

@@ -8,12 +8,10 @@ An *adapter* runs another Raft one event at a time. Its *fingerprint* of a serve
 whole state, unless the adapter declares `PARTIAL_FINGERPRINTS`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from itertools import chain
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from model_check.stepped.confirming.determinism import NotDeterministic, RunInputs
 from model_check.stepped.confirming.difference import difference
@@ -29,7 +27,7 @@ from model_check.stepped.self_test.old_cluster import try_old_start
 from model_check.stepped.self_test.recording import RecordedStep
 from raft_ref import NodeId
 
-AdapterCheck: TypeAlias = Literal["protocol", "determinism", "reset", "isolation", "fingerprint"]
+type AdapterCheck = Literal["protocol", "determinism", "reset", "isolation", "fingerprint"]
 
 _NOT_DETERMINISTIC = (
     "a new process does not do the same: fix seeds, clocks, and the order of sets and maps"

@@ -4,8 +4,6 @@ Only ``raft-ref adapter test`` does this. In ``conform``, each search that uses 
 with the same trial.
 """
 
-from __future__ import annotations
-
 from contextlib import closing
 from dataclasses import replace
 from time import perf_counter

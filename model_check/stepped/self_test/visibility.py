@@ -8,8 +8,6 @@ A *mutant* is raft-ref's own Raft with a planted bug, and an *adapter* runs the 
 ``observes`` some fields, and can be checked only if the adapter provides them all.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from dataclasses import dataclass, replace
 from functools import cache

@@ -14,14 +14,12 @@ An *adapter* is a program that runs another Raft one event at a time. Its reply 
 what it can do. Its *fingerprint* of a server is a text that stands for the whole state.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from copy import copy
 from dataclasses import replace
 from functools import partial
 from random import Random
-from typing import Literal, Self, TypeAlias, cast
+from typing import Literal, Self, cast
 
 from model_check.encoding.messages import AdapterMessage
 from model_check.encoding.parts import MOST
@@ -91,7 +89,7 @@ MOST_DRAWS = 4
 MOST_REFUSED_SETTINGS = 12
 """The number of refused draws after which a run gets the adapter's fixed settings."""
 
-_Events: TypeAlias = Iterable[tuple[NodeId, AdapterEvent]]
+type _Events = Iterable[tuple[NodeId, AdapterEvent]]
 
 
 def provided_events(init: InitOk) -> frozenset[type]:

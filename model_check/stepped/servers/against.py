@@ -12,8 +12,6 @@ The *baseline* lists the findings that the user has accepted. A *signature* iden
 across runs and builds. A *breach* is one step that breaks a rule.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import closing
 from dataclasses import replace

@@ -6,8 +6,6 @@ state, that omits nothing. But the servers must be deterministic and share no st
 adapter's self-test checks.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 from functools import partial

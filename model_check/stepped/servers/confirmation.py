@@ -9,8 +9,6 @@ run's fault-free phase. The *baseline* lists accepted findings, and the *base* i
 change, whose violations count as old.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import closing
 from dataclasses import replace

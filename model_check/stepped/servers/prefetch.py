@@ -4,12 +4,9 @@ A round trip for each step makes both processes wait and lose their caches. The 
 requests be pipelined, so any adapter can take a known stretch of a run at once.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import islice
-from typing import TypeAlias
 
 from model_check.stepped.protocol.cluster import MOST_PREFETCHED
 from model_check.stepped.protocol.observed import AdapterEvent
@@ -17,7 +14,7 @@ from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.protocol.replies import EventReply
 from raft_ref import NodeId, NodeState
 
-LocalEvent: TypeAlias = tuple[NodeId, AdapterEvent]
+type LocalEvent = tuple[NodeId, AdapterEvent]
 
 
 class Prefetch:

@@ -9,8 +9,6 @@ A server that crashes or hangs may end or damage the process, which is then repl
 the search are kept here, so that they outlive such a replacement.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from model_check.raft.age import ClusterAge
@@ -85,7 +83,7 @@ class SharedProcess:
             self.resetting(age, settings, lambda: self.cluster.begin_at(age))
             self.provided |= self.cluster.init.provided
             return StepReader.of(self._adapter, self.cluster)
-        except (AgeRefused, OptionsRefused):
+        except AgeRefused, OptionsRefused:
             return None
         except AdapterFailed as failed:
             if age is None and not settings:

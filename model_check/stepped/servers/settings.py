@@ -5,8 +5,6 @@ named *preset*, random values that are *uniform* across the servers, or random v
 *mixed* among them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from random import Random

@@ -5,8 +5,6 @@ events of a run change nothing, and others undo each other. So a run is restored
 sequences. That is right only if equal fingerprints mean equal states.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from model_check.stepped.protocol.observed import AdapterEvent

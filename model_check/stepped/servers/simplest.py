@@ -4,8 +4,6 @@ A run that was written by hand, or saved before settings were drawn, has the ada
 settings. Most of these are not the library's defaults, and have nothing to do with its bug.
 """
 
-from __future__ import annotations
-
 from contextlib import closing
 from dataclasses import replace
 

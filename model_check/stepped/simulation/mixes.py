@@ -9,12 +9,9 @@ Scripts are tuples of actions, joined with ``+``. For example, ``_FOLLOWER + _IS
 chooses a follower, cuts it off, lets the leader commit and compact, and reconnects the follower.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from math import ceil
 from random import Random
-from typing import TypeAlias
 
 from model_check.findings.stall import HealingWorkload
 from model_check.raft.custom_events import EventDeclaration
@@ -23,7 +20,7 @@ from model_check.simulator.choosers.custom import SUBSET_SIZES
 from model_check.stepped.protocol.declarations import SPLIT_WRITES
 from model_check.stepped.protocol.simulation import ActionTarget, MixPart, SimulatedAction
 
-SimulationScript: TypeAlias = tuple[SimulatedAction, ...]
+type SimulationScript = tuple[SimulatedAction, ...]
 
 
 def _at_once(do: str, at: ActionTarget = "chosen") -> SimulationScript:

@@ -12,8 +12,6 @@ An *adapter* is a program that runs another Raft one event at a time, and may al
 runs, which is much faster.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from itertools import islice

@@ -5,8 +5,6 @@ that has ended returns nothing. But its runs follow from its requests alone. So 
 the same requests, and *traces* the last: it prints each move before it takes it.
 """
 
-from __future__ import annotations
-
 import zlib
 from math import inf
 

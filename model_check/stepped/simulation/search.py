@@ -10,8 +10,6 @@ A *promise* is a guarantee in the library's documentation, and a *stall* is a la
 the faults have ended. A run with the surprise `TRACED` has made the adapter's process hang or exit.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from math import ceil, inf
 from random import Random

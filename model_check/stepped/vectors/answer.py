@@ -4,8 +4,6 @@ The first command writes a suite of vector files; the second checks that the cor
 a suite.
 """
 
-from __future__ import annotations
-
 import msgspec
 
 from model_check.output.answer import Answer, Section

@@ -6,8 +6,6 @@ forbidden. A mutant that keeps extra state cannot start from a state of the core
 takes it through whole runs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, fields
 

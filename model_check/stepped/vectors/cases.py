@@ -6,8 +6,6 @@ answers that known bugs give to it. `suite` chooses the runs; ``spec/formats/vec
 format.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager

@@ -5,8 +5,6 @@ Each case has an input, and the answer that raft-ref's own Raft (the *core*) gav
 within the same bounds, and compares the two.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 

@@ -9,8 +9,6 @@ A case's ``flags`` name the bugs of the *catalogue* that answer differently. The
 part of a file outside its cases. ``due`` is always what this version computes.
 """
 
-from __future__ import annotations
-
 import hashlib
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator

@@ -4,22 +4,11 @@ The types are the schema: files are checked against them when they are written o
 ``spec/formats/schemas/vectors.schema.json`` is generated from them.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 from collections.abc import Iterable
 from dataclasses import asdict
-from typing import (
-    TYPE_CHECKING,
-    Annotated,
-    Literal,
-    Protocol,
-    TypeAlias,
-    TypeVar,
-    cast,
-    get_type_hints,
-)
+from typing import TYPE_CHECKING, Annotated, Literal, Protocol, cast, get_type_hints
 
 import msgspec
 from msgspec import UNSET, Meta, Struct
@@ -46,7 +35,6 @@ SCHEMA: Literal["vectors.schema.json"] = "vectors.schema.json"
 MOST_SERVERS = 7
 """The most servers of a suite. Its local steps are compared under all permutations of servers."""
 
-_P = TypeVar("_P")
 
 Positive = Annotated[int, Meta(ge=1, le=2**53 - 1)]
 
@@ -92,7 +80,7 @@ def _with_features(basic: type[Struct]) -> type[Struct]:
 
 
 if TYPE_CHECKING:
-    BoundsPart: TypeAlias = _BasicBoundsPart
+    BoundsPart = _BasicBoundsPart
 else:
     BoundsPart = _with_features(_BasicBoundsPart)
 
@@ -234,8 +222,8 @@ class TraceCaseFile(Envelope, frozen=True, kw_only=True, tag="trace"):
     cases: list[TraceCase]
 
 
-VectorFile: TypeAlias = StepCaseFile | TraceCaseFile
-Case: TypeAlias = StepCase | TraceCase
+VectorFile = StepCaseFile | TraceCaseFile
+Case = StepCase | TraceCase
 
 STEP_FILE = "step.json"
 TRACE_FILE = "trace.json"
@@ -256,7 +244,7 @@ _FEATURES = msgspec.json.Decoder(_FeaturesOfFile)
 # --- writing and reading ---------------------------------------------------------------------
 
 
-def part_of(data: JSON, kind: type[_P]) -> _P:
+def part_of[P](data: JSON, kind: type[P]) -> P:
     """JSON data of the codec, as a part of this ``kind``."""
     return msgspec.convert(data, kind)
 

@@ -4,8 +4,6 @@ They have a case for each execution path through the step function of raft-ref's
 and an event that take the path, and the expected result. Other implementations run them as tests.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Literal
 

@@ -5,12 +5,9 @@ The vectors are inputs with the answers of raft-ref's own Raft. They are read ba
 (`check`), and to play their runs on another Raft.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TypeVar
 
 from model_check.encoding.decoding import AdapterProtocolError
 from model_check.inputs.documents import read_document, read_json, require_json
@@ -34,8 +31,6 @@ from raft_ref.codec import CodecError, decode_event
 from raft_ref.support.errors import InputError
 from raft_ref.support.limits import MAX_SUITE
 from raft_ref.support.text import abridged
-
-_F = TypeVar("_F", StepCaseFile, TraceCaseFile)
 
 
 class NoSuite(ValueError):
@@ -124,7 +119,7 @@ def _read(path: Path) -> bytes:
         raise NoSuite(str(error)) from None
 
 
-def _parse(name: str, text: bytes, kind: type[_F]) -> _F:
+def _parse[F: (StepCaseFile, TraceCaseFile)](name: str, text: bytes, kind: type[F]) -> F:
     try:
         file = parse_file(text)
     except AdapterProtocolError as error:

@@ -5,8 +5,6 @@ of vector files. The second checks that the core agrees with a suite, or with a 
 vectors that ``raft-ref prove paths`` derives from the paths through the core's source.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Literal

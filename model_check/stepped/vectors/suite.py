@@ -6,8 +6,6 @@ and has runs of the cluster that lead to these steps (`model_check.raft.cover`).
 that expose the *mutants*, the planted bugs. `cases` turns them into test cases.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Callable, Iterable, Sequence

@@ -5,8 +5,6 @@ has received. So each `TakenStep` has the monitor's record of these, its *eviden
 state. `cases` makes the test cases of them, and `bugs` tries the planted bugs on them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 

@@ -4,9 +4,7 @@ The types are derived from the core's own, and a schema is generated from them. 
 belongs to an extension, which is off where the field is missing.
 """
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING
 
 from msgspec import Struct
 
@@ -30,10 +28,10 @@ class Tagged(VectorPart, frozen=True, kw_only=True, tag_field="type", tag=_witho
 FORMAT = Format(record=VectorPart, member=Tagged)
 
 if TYPE_CHECKING:
-    ConfigPart: TypeAlias = Struct
-    NodeStatePart: TypeAlias = Struct
-    EventPart: TypeAlias = Struct
-    OutputPart: TypeAlias = Struct
+    ConfigPart = Struct
+    NodeStatePart = Struct
+    EventPart = Struct
+    OutputPart = Struct
 else:
     ConfigPart = FORMAT.part(Config)
     NodeStatePart = FORMAT.part(NodeState)

@@ -8,8 +8,6 @@ A line shows the server's voters, but not the index of their entry.
 voters. If it is beyond the one applied so far, the step is taken to apply it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 

@@ -8,8 +8,6 @@ Afterwards, there is exactly one ``ChangeConf`` for each configuration entry tha
 and ``conf`` in an ``ApplyConfChange`` is the new configuration.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass

@@ -15,8 +15,6 @@ No line has the index that is applied. `applying` takes that of the last committ
 entry with the voters that the server shows. Learners are in no line, so entries name none.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence

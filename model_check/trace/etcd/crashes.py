@@ -17,8 +17,6 @@ stay, the restart is marked as torn, and the checker rolls the server back. That
 which replaces entries: lines show only where a log ends, so both logs are followed.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict, deque
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field

@@ -7,10 +7,8 @@ last index, and ``msg`` the message that it sends or receives. `reader` explains
 a step each kind is logged.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from msgspec import Struct
 
@@ -103,7 +101,7 @@ class EtcdEvent(Struct, frozen=True):
         return (self.prop or Details()).cc
 
 
-PlacedEvent: TypeAlias = tuple[Place, EtcdEvent]
+type PlacedEvent = tuple[Place, EtcdEvent]
 
 STARTING = ("InitState", "ApplyConfChange", "Ready", "BecomeFollower")
 """The events of a server that starts."""

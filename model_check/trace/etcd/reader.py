@@ -21,8 +21,6 @@ They were made for validation against a TLA+ model, and each line shows less tha
   `configurations`. Learners are not named.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 

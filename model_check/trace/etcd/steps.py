@@ -14,8 +14,6 @@ A restart discards the steps since the last ``Ready``, which never reached the d
 releases steps only once they are durable.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field, replace
 

@@ -7,8 +7,6 @@ recognise and decode one. An object that looks like an event but does not decode
 they may make the verdict inconclusive.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from dataclasses import dataclass, field

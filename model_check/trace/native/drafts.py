@@ -5,8 +5,6 @@ and ``apply`` lines are that step's outputs. `reader` adds them to a mutable `St
 the finished `TraceStep` from it when the server's next step begins.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field, replace
 
 from model_check.trace.steps import (

@@ -5,10 +5,8 @@ events of which no line is missing. Each server's file may begin with its own co
 turns the decoding error of any line into a `TraceError` that points to the format's page.
 """
 
-from __future__ import annotations
-
 from collections import Counter
-from typing import Any, TypeVar
+from typing import Any
 
 import msgspec
 
@@ -16,8 +14,6 @@ from model_check.encoding.decoding import AdapterProtocolError, decode_strictly
 from model_check.trace.native.lines import Header, VersionOfHeader
 from model_check.trace.steps import Place, TraceError
 from raft_ref.support.limits import MAX_SERVERS
-
-T = TypeVar("T")
 
 _VERSION = msgspec.json.Decoder(VersionOfHeader)
 _HEADER = msgspec.json.Decoder(Header)
@@ -67,7 +63,7 @@ def with_all_joining(headers: list[dict[str, Any]]) -> list[dict[str, Any]]:
     return [each and {**each, "joining": joining} for each in headers]
 
 
-def decoded_line(place: Place, line: bytes, decoder: msgspec.json.Decoder[T]) -> T:
+def decoded_line[T](place: Place, line: bytes, decoder: msgspec.json.Decoder[T]) -> T:
     """Like `decode_strictly`, but raise `TraceError`."""
     try:
         return decode_strictly(line, decoder)

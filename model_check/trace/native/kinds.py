@@ -6,8 +6,6 @@ unchecked. So the reader reports such messages to `OtherKinds`, which looks for 
 like those of Figure 2.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections import Counter

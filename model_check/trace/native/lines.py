@@ -8,10 +8,8 @@ The types are the schema: every line is checked against them, and
 ``spec/formats/schemas/trace.schema.json`` is generated from them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
-from typing import TYPE_CHECKING, Annotated, Literal, TypeAlias
+from typing import TYPE_CHECKING, Annotated, Literal
 
 import msgspec
 from msgspec import UNSET, Meta, Struct, UnsetType
@@ -24,7 +22,7 @@ from raft_ref import AppendEntries, Entry, Members, RoleName
 from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import EVENT_KINDS, EventKind
 
-Name: TypeAlias = int | str
+Name = int | str
 """The name of a server in a trace."""
 
 
@@ -211,9 +209,7 @@ class ReadLostLine(TraceLine, frozen=True, kw_only=True, tag="read_lost"):
     read: Natural
 
 
-OutputLine: TypeAlias = (
-    SendLine | ApplyLine | RestoreLine | RedirectLine | ReadReadyLine | ReadLostLine
-)
+OutputLine = SendLine | ApplyLine | RestoreLine | RedirectLine | ReadReadyLine | ReadLostLine
 """A line that belongs to the last step of the server."""
 
 _FORMAT = Format(
@@ -231,10 +227,10 @@ EVENT_LINES: Mapping[type[StepLine], EventKind] = {
 """The event that each type of line shows."""
 
 if TYPE_CHECKING:
-    AnyStepLine: TypeAlias = StepLine
+    AnyStepLine = StepLine
 else:
     AnyStepLine = union_of(StartLine, *EVENT_LINES, ReceiveLine, ShutdownLine, UnmodelledLine)
-AnyTraceLine: TypeAlias = AnyStepLine | PersistLine | OutputLine
+AnyTraceLine = AnyStepLine | PersistLine | OutputLine
 
 
 class UnknownLine(Struct, frozen=True):

@@ -9,8 +9,6 @@ both fail, it is an error if its kind is spelt exactly as the format's. Otherwis
 `OpaqueMessage`, like a message of an unknown kind.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
@@ -274,7 +272,7 @@ class Parts:
             message = self._understood(
                 place, source, destination, kind, as_json(respelt(fields, shape))
             )
-        except (AdapterProtocolError, UnknownWord):
+        except AdapterProtocolError, UnknownWord:
             return None
         self.ignored.update(dict.fromkeys(senders))
         return message

@@ -8,8 +8,6 @@ checker's fast path (`routine`) accepts those without running the rules.
 False.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from operator import attrgetter
@@ -193,7 +191,7 @@ class PlainLines:
                 message = request_message(number, source, destination, _decode_request(part.fields))
             else:
                 return None
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             return None
         self._kinds.add(part.kind)
         return message

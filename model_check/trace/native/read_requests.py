@@ -14,8 +14,6 @@ The network may duplicate the reply to use 1, so that it seems to answer use 2.
 sent.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter, defaultdict
 from collections.abc import Callable

@@ -15,12 +15,10 @@ A line that does not decode strictly is kept as `Loose` JSON. `Variants` then tr
 spelling.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 from itertools import groupby
-from typing import Any, TypeAlias
+from typing import Any
 
 import msgspec
 from msgspec import UNSET, UnsetType
@@ -83,7 +81,7 @@ _DECISIVE = ("log", "commit_index")
 """The fields of a state on which the members in force depend."""
 
 
-PlacedRecords: TypeAlias = Iterable[tuple[Place, AnyTraceLine | Loose]]
+type PlacedRecords = Iterable[tuple[Place, AnyTraceLine | Loose]]
 """The records of one log."""
 
 

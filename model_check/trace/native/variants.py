@@ -11,8 +11,6 @@ time or a level, but keeps any that resemble a field of the format. It then corr
 the rest, as in ``currentTerm`` for ``current_term``.
 """
 
-from __future__ import annotations
-
 import re
 from contextlib import suppress
 from difflib import get_close_matches

@@ -6,8 +6,6 @@ declines, the server's state is handed back to the full check. A *trunk* is a lo
 on the fast path share, each holding a prefix of it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 

@@ -12,8 +12,6 @@ A leader numbers its *rounds* of heartbeats. A read is *confirmed* once a quorum
 round that was sent after the read began, or if the leader has held a lease since it began.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 

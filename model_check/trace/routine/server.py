@@ -16,8 +16,6 @@ A belief's *evidence* is the history that the rules need, such as the acknowledg
 optional fields are None if no rule in force reads them, and are then left None.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from model_check.trace.belief import Belief

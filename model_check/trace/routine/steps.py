@@ -8,12 +8,10 @@ Such a step changes at most the log and the commit index. Its only messages are 
 their replies, with no other fields than those declared here.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 from hashlib import blake2b
-from typing import Annotated, Any, TypeAlias
+from typing import Annotated, Any
 
 import msgspec
 from msgspec import UNSET, Meta, Struct, UnsetType
@@ -88,7 +86,7 @@ class PlainReply(Struct, frozen=True, forbid_unknown_fields=True, gc=False):
     hint: PlainHint | None = None
 
 
-Block: TypeAlias = tuple[Term, int, int]
+type Block = tuple[Term, int, int]
 """(term, index // BLOCK, round // BLOCK). It groups messages that are sent at about the same time,
 so that they spill to disk together."""
 

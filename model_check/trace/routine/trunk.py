@@ -7,8 +7,6 @@ For example, a leader with 10 entries and followers with 9 and 7 use one trunk o
 server stores only its own last index.
 """
 
-from __future__ import annotations
-
 from model_check.trace import spilling
 from model_check.trace.routine.steps import PlainEntry
 from raft_ref import Entry, Index, Term

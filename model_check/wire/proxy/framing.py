@@ -6,10 +6,8 @@ message or the number of bytes that it needs next. So ``data = yield 8`` reads e
 `FramedBody` runs such a generator on bytes as they arrive.
 """
 
-from __future__ import annotations
-
 from collections.abc import Generator, Iterator
-from typing import Protocol, TypeAlias
+from typing import Protocol
 
 from model_check.wire.proxy.raftpb import (
     MAX_REPEATED,
@@ -24,7 +22,7 @@ from raft_ref.support.limits import size
 MAX_MESSAGE = 16 << 20
 """The most bytes that are kept to decode a message. By default, etcd accepts values of 1.5 MiB."""
 
-BodyFormat: TypeAlias = Generator[int | RaftMessage, bytes, None]
+type BodyFormat = Generator[int | RaftMessage, bytes]
 _KEEP_ALIVE = b"\0"
 _ENTRIES = b"\1"
 _WHOLE = b"\2"

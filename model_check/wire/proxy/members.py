@@ -5,8 +5,6 @@ accepted connections, refuses them, and all its connections have ended. A quicke
 unnoticed. That can hide a violation from the later check, but causes no false positive.
 """
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import struct

@@ -8,8 +8,6 @@ up, the file ends with a gap. The verdict is then ``inconclusive``, unless the r
 a violation.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 

@@ -5,8 +5,6 @@ the *callee*, and sends single messages and snapshots by POST. Most messages go 
 caller opens a stream by GET, and receives them as the endless body of the response.
 """
 
-from __future__ import annotations
-
 import re
 from collections import deque
 from collections.abc import Callable, Iterator

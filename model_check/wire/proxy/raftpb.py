@@ -4,8 +4,6 @@ They are the protocol buffers of etcd's ``raftpb/raft.proto``, and the numbers i
 field numbers of that file. A small decoder here takes the place of a protobuf library.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple, NewType
 
 from model_check.encoding.parts import MOST

@@ -11,8 +11,6 @@ Users' data is replaced by keyed digests. The key is random and never stored, so
 test a guess of a short value.
 """
 
-from __future__ import annotations
-
 import asyncio
 import hashlib
 import secrets

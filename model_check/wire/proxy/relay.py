@@ -7,8 +7,6 @@ The *wire* is the recording, which ``raft-ref wire`` checks later. A *gap* in it
 may be missing from there on.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 from collections.abc import Callable, Sequence

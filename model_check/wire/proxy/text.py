@@ -4,8 +4,6 @@ At the start it prints the flags that route the members' traffic through the pro
 summary. A *spare* is a member that joins later.
 """
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Iterator, Sequence
 from pathlib import Path

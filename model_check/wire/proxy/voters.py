@@ -6,8 +6,6 @@ member does, before it passes the first message on. An answer reflects the membe
 its member has applied.
 """
 
-from __future__ import annotations
-
 import asyncio
 import http.client
 from collections.abc import Mapping, Sequence
@@ -100,5 +98,5 @@ def _fetch_members(address: Address) -> list[ListedMember] | None:
             connection.request("GET", "/members")
             with connection.getresponse() as response:
                 return msgspec.json.decode(response.read(MAX_TEXT), type=list[ListedMember])
-    except (OSError, http.client.HTTPException, msgspec.DecodeError):
+    except OSError, http.client.HTTPException, msgspec.DecodeError:
         return None

@@ -5,18 +5,15 @@ changes. The *example* of a group of similar violations is the one run that is s
 *schedule* has the faults and commands, or *items*, that the world has injected.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from dataclasses import replace
-from typing import TypeAlias
 
 from model_check.findings.base import kind_of
 from model_check.world.judges.notes import LossNote, RunSchedule
 from model_check.world.runs import HarnessRun
 from model_check.world.tally import SimilarViolations
 
-PlayRun: TypeAlias = Callable[[RunSchedule], HarnessRun]
+type PlayRun = Callable[[RunSchedule], HarnessRun]
 """Makes the run of the finding's seed with a schedule, in files of its own."""
 MILLISECOND = 1_000_000
 """A millisecond in the unit of a schedule."""

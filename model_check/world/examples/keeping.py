@@ -6,8 +6,6 @@ violations. They form a *group*, whose *example* is the one run that the user se
 adds the servers' output, and shows whether the saved file reproduces the finding.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Sequence
 from contextlib import suppress
@@ -16,7 +14,6 @@ from functools import partial
 from itertools import chain, count, repeat
 from pathlib import Path
 from tempfile import mkdtemp
-from typing import TypeVar
 
 from model_check.output.files.failures import kept_in, saving
 from model_check.output.files.kinds import SAVED_RUN
@@ -32,8 +29,6 @@ from model_check.world.judges.notes import RunSchedule
 from model_check.world.runs import HarnessRun, RunManner, run_and_check
 from model_check.world.sources import FindingSource
 from model_check.world.tally import SimilarViolations
-
-T = TypeVar("T")
 
 SHORTENING_RUNS = 120, 50, 30, 15
 """The most runs for shortening the example of the first group, the second, and so on."""
@@ -82,7 +77,7 @@ def names_file(keep: Path) -> bool:
     return keep.suffix == ".json" and not keep.is_dir()
 
 
-def kept(chosen: Path | None, keep: Callable[[Path], T]) -> T:
+def kept[T](chosen: Path | None, keep: Callable[[Path], T]) -> T:
     """Return the result of ``keep`` for the directory of reported runs: the ``chosen`` one, or a
     new one in the cache, from which the oldest are removed. See `kept_in` for a full disk."""
     if chosen is None:

@@ -9,8 +9,6 @@ one cause, and those that need different files are not, even if they violate the
 all its groups, and a baseline gets an entry for each, so a wrong guess hides nothing for good.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 

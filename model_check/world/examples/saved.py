@@ -6,8 +6,6 @@
 takes the same run. See ``spec/formats/run_format.md``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime

@@ -17,12 +17,10 @@ A *loss* is unsynced data that a crash has taken; a crash that *spares* the file
 *patience* is how long a run waits for the cluster to recover; attempts use a short one.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from dataclasses import replace
 from random import Random
-from typing import Any, TypeAlias, TypeVar
+from typing import Any
 
 from model_check.kernel.shortening import first_success, in_halves, without_parts
 from model_check.world.examples.attempts import (
@@ -36,8 +34,7 @@ from model_check.world.examples.attempts import (
 from model_check.world.judges.notes import CHOICES, COMMANDS, LossNote, RunSchedule
 from model_check.world.tally import SimilarViolations
 
-_Item: TypeAlias = dict[str, Any]
-_PartT = TypeVar("_PartT")
+type _Item = dict[str, Any]
 
 FEW_FAULTS = 5
 """The most faults of an example that counts as short."""
@@ -233,10 +230,10 @@ class _Shortener:
 
     # --- attempts ------------------------------------------------------------------------------
 
-    def _remove_in_halves(
+    def _remove_in_halves[PartT](
         self,
-        parts_of: Callable[[SimilarViolations], Sequence[_PartT]],
-        without: Callable[[SimilarViolations, Sequence[_PartT]], SimilarViolations | None],
+        parts_of: Callable[[SimilarViolations], Sequence[PartT]],
+        without: Callable[[SimilarViolations, Sequence[PartT]], SimilarViolations | None],
     ) -> None:
         self._best = without_parts(self._best, parts_of, without, in_halves)
 

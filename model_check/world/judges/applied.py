@@ -14,8 +14,6 @@ is a violation only if no snapshot can explain it; see `AppliedJudge._is_proved`
 A life is identified by a pair: its server, and its number, which is 1 before any restart.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field

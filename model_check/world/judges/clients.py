@@ -9,15 +9,13 @@ A lost write needs no read to show. A write that was acknowledged before another
 precede it in every log and state machine.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property
 from math import inf
 from operator import itemgetter
-from typing import Any, TypeAlias
+from typing import Any
 
 from model_check.findings.consequence import CLIENT_ANSWERS
 from model_check.linearizability.judging import JudgedHistory
@@ -36,7 +34,7 @@ from spec.properties.accounting import lost_values
 
 _WRONG_COMPARISON = "wrong-comparison"
 
-ValueOrder: TypeAlias = Sequence[tuple[str, ServerNote]]
+type ValueOrder = Sequence[tuple[str, ServerNote]]
 """The clients' values in the order of the log, each with the note that shows it."""
 
 

@@ -12,8 +12,6 @@ and no later violation is a finding. There are two exceptions, which a verdict n
   made it at its start, and has then acknowledged a write.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from errno import errorcode

@@ -6,8 +6,6 @@ during its stall. The bug's name then becomes part of the *key* that identifies 
 keeps it apart from the application's own stalls.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from itertools import product

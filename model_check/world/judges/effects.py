@@ -7,8 +7,6 @@ value. A `Moment` is an event of that run which helps to prove a finding.
 that they hold in the end. `clients` finds the same harm in the answers to reads.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any

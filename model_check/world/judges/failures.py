@@ -9,8 +9,6 @@ A *stall* is a cluster that does not recover. The *kit* is the library that runs
 the world.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence

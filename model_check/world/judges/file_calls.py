@@ -6,8 +6,6 @@ with the command prefix `REPORTING`. The servers then report each call on a file
 "closed raft.log without a sync".
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
 from pathlib import PurePosixPath

@@ -7,8 +7,6 @@ and after a change of the members only those that hold whoever the voters are. `
 the evidence of runs without faults.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass, field, replace

@@ -5,8 +5,6 @@ commit. `model_check.adequacy` refuses a pass if all runs together lack one. The
 whatever this Raft shows: its messages, its sampled states, or only its answers to clients.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from math import inf
 from typing import Any

@@ -11,10 +11,8 @@ or for Linux programs. A *scene* is a scripted run. A *loose* item follows its a
 leader, and not a fixed server and time.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
-from typing import Any, Literal, NamedTuple, TypeAlias, TypeVar
+from typing import Any, Literal, NamedTuple
 
 import msgspec
 from msgspec import UNSET, Struct, UnsetType
@@ -31,9 +29,9 @@ CHOICES = frozenset({"directory-order", "socket-buffers", "short-reads"})
 CHANGES = frozenset({"add", "remove"})
 """The kinds of items that change the members."""
 
-LifeId: TypeAlias = tuple[int, int]
+type LifeId = tuple[int, int]
 """A server, and the number of one of its lives."""
-ReportedEntry: TypeAlias = tuple[int, str | None]
+type ReportedEntry = tuple[int, str | None]
 """The term of an entry, and the clients' values in it, joined by commas; None if it has none."""
 
 
@@ -324,7 +322,6 @@ _TYPES: dict[str, type[Note]] = {
     "stall": StallNote,
 }
 _DECODERS = {kind: msgspec.json.Decoder(type_) for kind, type_ in _TYPES.items()}
-_NoteT = TypeVar("_NoteT", bound=Note)
 
 
 class RunSchedule(NamedTuple):
@@ -368,7 +365,7 @@ def read_refusal(text: str) -> Refusal:
     return msgspec.json.decode(text, type=Refusal)
 
 
-def notes_of(type_: type[_NoteT], notes: Iterable[Note]) -> Iterator[_NoteT]:
+def notes_of[NoteT: Note](type_: type[NoteT], notes: Iterable[Note]) -> Iterator[NoteT]:
     """Yield the notes of one type."""
     return (note for note in notes if isinstance(note, type_))
 

@@ -7,13 +7,11 @@ A *record* is a recorded message, or the simulator's note of an event. Stacks ar
 any edit moves their lines. A *checkpoint* is a time, and a checksum of all records before it.
 """
 
-from __future__ import annotations
-
 import re
 import zlib
 from collections.abc import Iterable, Sequence
 from itertools import zip_longest
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from msgspec import Struct
 
@@ -27,7 +25,7 @@ _MEANING = re.compile(r',"what":\{.*\}(?=\}$)')
 _SHOWN = 70
 """The number of characters of a record that are shown around a difference."""
 
-Checkpoint: TypeAlias = tuple[float, str]
+type Checkpoint = tuple[float, str]
 
 
 class Record(NamedTuple):

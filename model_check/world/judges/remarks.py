@@ -5,8 +5,6 @@ a restart. That points to the cause. A remark is true, but proves nothing, and n
 verdict.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from itertools import groupby

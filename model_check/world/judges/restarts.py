@@ -6,8 +6,6 @@ binding only if the server has acted in it, and has then had the time to store i
 not have loaded its files yet, so it counts only once its term differs from that of a new server.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 

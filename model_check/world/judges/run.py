@@ -10,8 +10,6 @@ The *adapter* is the user's glue code, written with one of two libraries, the *k
 *stall* is a cluster that does not recover once the faults have ended.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field

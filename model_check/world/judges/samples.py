@@ -6,11 +6,8 @@ would look wrong. So `states` asks these functions first. A *life* is a server's
 start to a crash.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
-from typing import TypeAlias
 
 from msgspec import UNSET
 from msgspec.structs import replace
@@ -24,7 +21,7 @@ from model_check.world.judges.notes import (
     values_in,
 )
 
-IndexedEntry: TypeAlias = tuple[int, ReportedEntry]
+type IndexedEntry = tuple[int, ReportedEntry]
 
 
 def entries_of_leaders(notes: Sequence[Note]) -> dict[int | None, dict[int, set[IndexedEntry]]]:

@@ -6,8 +6,6 @@ example, Log Matching is not checked. `CheckScope` gets each run. It then tells 
 left out, with advice, and whether too little was checked for a pass.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field

@@ -21,8 +21,6 @@ An entry is a pair: ``entry[0]`` is its term, and ``entry[1]`` the clients' valu
 others are `UNSET`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property

@@ -9,12 +9,10 @@ events that prove it, and its *harm* is the worse violation that follows it. A *
 writes.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from itertools import groupby, pairwise
-from typing import Literal, NamedTuple, TypeAlias
+from typing import Literal, NamedTuple
 
 from model_check.kernel.monitor import TOTALITY
 from model_check.world.judges.messages import UNELECTED
@@ -34,9 +32,7 @@ from model_check.world.judges.remarks import state_changes
 from model_check.world.kits import ALLOW_POWER_LOSSES
 from model_check.world.sources import Moment, RunFinding
 
-EventKind: TypeAlias = Literal[
-    "command", "ending", "state", "election", "fault", "evidence", "violation"
-]
+type EventKind = Literal["command", "ending", "state", "election", "fault", "evidence", "violation"]
 """The part that an event has in a story. An ``ending`` is that of a fault, which has named its
 length already."""
 _CRASHING = frozenset({"kill", "power", "torn-record"})

@@ -5,8 +5,6 @@ slow run would look like a hang. A run may be in another process, so it says wha
 file, which a thread here reads.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path

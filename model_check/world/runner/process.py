@@ -10,8 +10,6 @@ growing.
 The *lab* is the Raft assignment of MIT's course 6.5840, whose Go tests run in the same way.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

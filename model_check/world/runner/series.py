@@ -4,32 +4,26 @@ Runs are made in parallel, but their results are taken in the planned order. So 
 depend on the number of workers, or on which run ends first.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import Future
 from dataclasses import dataclass
 from itertools import islice
-from typing import TypeVar
 
 from model_check.support.deadline import Deadline
 from model_check.wire.report import WireVerdict
 
-_Request = TypeVar("_Request")
-_Run = TypeVar("_Run")
 
-
-def results_in_order(
-    start: Callable[[_Request], Future[_Run]], requests: Iterable[_Request], window: int
-) -> Iterator[_Run]:
+def results_in_order[RequestT, RunT](
+    start: Callable[[RequestT], Future[RunT]], requests: Iterable[RequestT], window: int
+) -> Iterator[RunT]:
     """Call ``start`` for each request, and yield the results in the order of the requests.
 
     At most ``window`` runs are started but not yet yielded. Unlike with ``Executor.map``, their
     recordings cannot fill the disk, and a caller that stops early wastes little work.
     """
     remaining = iter(requests)
-    pending = deque[Future[_Run]]()
+    pending = deque[Future[RunT]]()
     while True:
         pending.extend(map(start, islice(remaining, window - len(pending))))
         if not pending:
@@ -44,9 +38,9 @@ class RunProgress:
     planned: int
     done: int = 0
 
-    def track(
-        self, runs: Iterable[_Run], deadline: Deadline, on_progress: Callable[[str], None]
-    ) -> Iterator[_Run]:
+    def track[Run](
+        self, runs: Iterable[Run], deadline: Deadline, on_progress: Callable[[str], None]
+    ) -> Iterator[Run]:
         """Yield and count the ``runs``, and report the progress after each.
 
         Raises:

@@ -6,20 +6,15 @@ Linux's Landlock restricts the process. The Python kit has the same wall, with t
 all calls before they reach it.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from pathlib import Path
-from typing import TypeVar
 
 from raft_ref.support import landlock
 from raft_ref.support.scratch import claim_directory
-
-_Process = TypeVar("_Process")
 
 
 @contextmanager
@@ -33,11 +28,13 @@ def scratch_directory() -> Iterator[Path]:
         os.close(lock)
 
 
-def behind_wall(writable: Iterable[str | Path], start: Callable[[], _Process]) -> _Process:
+def behind_wall[ProcessT](
+    writable: Iterable[str | Path], start: Callable[[], ProcessT]
+) -> ProcessT:
     """Call ``start`` on a thread that can change only the ``writable`` paths, which must exist, and
     cannot reach other processes or hosts. A process that it starts inherits these limits."""
 
-    def restricted() -> _Process:
+    def restricted() -> ProcessT:
         landlock.restrict(writable, isolates=True)
         return start()
 

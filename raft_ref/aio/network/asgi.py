@@ -4,8 +4,6 @@ It is a minimal HTTP/1.1 server in place of uvicorn, which would turn an excepti
 the status 500. Here the exception surfaces, so that the check can report it.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterable
 from typing import Any

@@ -5,8 +5,6 @@ caller awaits a future until the result is delivered, or until the checker lets 
 Arguments and results are pickled, so that two servers never share an object.
 """
 
-from __future__ import annotations
-
 import asyncio
 import io
 import pickle

@@ -3,8 +3,6 @@
 Each datagram that it sends becomes one message, which the checker may deliver later, or never.
 """
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

@@ -6,11 +6,8 @@ formats: JSON, pickle, MessagePack, HTTP and others. A *frame* is the bytes of o
 length before it or delimiter after it. The receiver gets those bytes unchanged.
 """
 
-from __future__ import annotations
-
 import ast
 import gzip
-import inspect
 import io
 import json
 import pickle
@@ -19,13 +16,14 @@ import sys
 import zlib
 from collections.abc import Callable, Iterable
 from contextlib import suppress
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple
 from urllib.parse import parse_qsl
 
 from raft_ref.aio.errors import refuse_here
 from raft_ref.aio.server import Server
+from raft_ref.support.signatures import signature_of
 
-Frame: TypeAlias = tuple[int, Any]
+type Frame = tuple[int, Any]
 """The length of a frame, and its message."""
 
 DELIMITERS = b"\r\n\0 \x1e\x03\x04"
@@ -105,7 +103,7 @@ class Decoder:
         functions = [each.funcs.get(method) for each in self.dispatchers]
         for handler in *functions, *(getattr(each, method, None) for each in owners):
             with suppress(TypeError, ValueError):
-                return inspect.signature(handler).bind_partial(*args, **kwargs).arguments  # type: ignore[arg-type]
+                return signature_of(handler).bind_partial(*args, **kwargs).arguments  # type: ignore[arg-type]
         return None
 
     def first(self, data: bytes, ends: Iterable[int]) -> Frame | None:

@@ -5,8 +5,6 @@ replaced by ones that send each call through `calls`. Generated stubs run unchan
 interceptors and status codes. Only unary calls are carried. `grpc_server` has the other end.
 """
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from collections.abc import Callable, Generator, Sequence

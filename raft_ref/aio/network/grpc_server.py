@@ -4,8 +4,6 @@
 classes here imitate those of gRPC, so their methods are documented there.
 """
 
-from __future__ import annotations
-
 import ast
 import asyncio
 import inspect

@@ -3,8 +3,6 @@
 `serving` calls `install` once. A library is patched only if the Raft imports it.
 """
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from typing import Any

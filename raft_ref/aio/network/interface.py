@@ -5,8 +5,6 @@ networking to a `Network`, which opens transports in memory instead of sockets. 
 delivers a message to this server, `Network.deliver` passes it to the right transport.
 """
 
-from __future__ import annotations
-
 import socket
 from collections.abc import Callable
 from typing import Any

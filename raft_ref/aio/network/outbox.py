@@ -5,8 +5,6 @@ has the content described as a message of Figure 2 (`raft_ref.aio.messages`), an
 server's `Process`, which reports it to the checker. It also finds the server that an address means.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Hashable
 from typing import Any

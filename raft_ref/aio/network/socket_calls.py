@@ -4,8 +4,6 @@ They serve a Raft that uses asyncio with plain non-blocking sockets. `interface.
 them, and the virtual event loop forwards its calls there.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from contextlib import suppress

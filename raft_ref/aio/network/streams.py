@@ -15,8 +15,6 @@ connection and the connection's name, the *token*. ``Outbox.tokens`` has the cou
 restart. The ``traits`` are learnt in a run before the check, while ``is_learning`` holds.
 """
 
-from __future__ import annotations
-
 import re
 import socket
 from collections import Counter

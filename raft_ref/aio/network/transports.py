@@ -4,8 +4,6 @@ They open no real socket. `streams` builds the connections between two simulated
 connection of a server to itself is complete here (`Loopback`), since the checker never sees it.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from typing import Any

@@ -4,8 +4,6 @@ So a Raft that computes its timeouts from ``time.time()`` runs unchanged, and `t
 real time. Outside a server, the functions act as usual.
 """
 
-from __future__ import annotations
-
 import os
 import time
 from datetime import UTC, date, datetime, tzinfo

@@ -5,8 +5,6 @@ SQLite opens its files in C, past the patched ``open``. So `file_functions` repl
 refused: ``ATTACH``, ``VACUUM INTO``, and connections that were opened earlier.
 """
 
-from __future__ import annotations
-
 import gc
 import os
 import sys

@@ -9,8 +9,6 @@ fail, a function ``instead`` gets the *outcome*: 0 if the call has no effect, 1 
 effect nevertheless, and 2 if it has a part. ``using(None)`` turns off the redirection of paths.
 """
 
-from __future__ import annotations
-
 import io
 import mmap
 import os
@@ -20,7 +18,7 @@ from collections.abc import Callable
 from functools import cache, partial
 from pathlib import Path
 from types import FrameType
-from typing import Any, TypeVar
+from typing import Any
 
 from raft_ref.aio.errors import Stopped, calling_place
 from raft_ref.aio.file_data import File, first_line
@@ -28,7 +26,6 @@ from raft_ref.aio.files import Files, absolute, using
 from raft_ref.aio.loop import current
 from raft_ref.aio.sandbox.patching import in_server, on_audit, replace_methods, wrap
 
-_Result = TypeVar("_Result")
 NOT_STORAGE = "logging", "loguru"
 OWN_DURABILITY = "dbm"
 _EXEMPT = frozenset([*NOT_STORAGE, OWN_DURABILITY])
@@ -81,13 +78,13 @@ def _is_storage(files: Files) -> bool:
     return True
 
 
-def _attempt(
+def _attempt[ResultT](
     files: Files,
     call: str,
     name: str,
-    effect: Callable[[], _Result],
+    effect: Callable[[], ResultT],
     instead: Callable[[int], object],
-) -> _Result:
+) -> ResultT:
     """Return the result of ``effect``, unless the call fails; see `DiskFaults.attempt`."""
     return files.faults.attempt(call, name, effect, instead) if files.faults else effect()
 
@@ -98,14 +95,14 @@ def _before_write(files: Files) -> None:
             current.loop.threads.preemption.before_write()
 
 
-def _atomic(files: Files, name: str, call: Callable[[], _Result]) -> _Result:
+def _atomic[ResultT](files: Files, name: str, call: Callable[[], ResultT]) -> ResultT:
     """Attempt a write that has all of its effect or none."""
     return _attempt(files, "write", name, call, lambda outcome: outcome == 1 and call())
 
 
-def open_path(
-    files: Files, path: str, call: Callable[[], _Result], *, writes: bool, syncs: bool = False
-) -> _Result:
+def open_path[ResultT](
+    files: Files, path: str, call: Callable[[], ResultT], *, writes: bool, syncs: bool = False
+) -> ResultT:
     """Let ``call`` open a file. If it ``syncs``, each write is durable."""
     if not (writes or files.faults) or not _is_storage(files) or not path.startswith(files.root):
         return call()
@@ -117,7 +114,7 @@ def open_path(
         return _attempt(files, "read", "open", call, bool)
     _before_write(files)
 
-    def open_file() -> _Result:
+    def open_file() -> ResultT:
         is_new = not os.path.lexists(path)
         writer = calling_place()
         unsynced.before_change(path)
@@ -214,7 +211,7 @@ def _known(files: Files, descriptor: int) -> File | None:
     return file if file and _is_storage(files) else None
 
 
-def truncate(files: Files, target: int | str, call: Callable[[], _Result]) -> _Result:
+def truncate[ResultT](files: Files, target: int | str, call: Callable[[], ResultT]) -> ResultT:
     """Let ``call`` change the size of a file."""
     if not _is_storage(files):
         return call()
@@ -222,7 +219,7 @@ def truncate(files: Files, target: int | str, call: Callable[[], _Result]) -> _R
         files.unsynced.before_change(target)
     file = files.unsynced.at(target) if isinstance(target, str) else files.unsynced.known(target)
 
-    def change() -> _Result:
+    def change() -> ResultT:
         result = call()
         if file:
             file.note_change(calling_place(), os.stat(target).st_size)

@@ -6,8 +6,6 @@ through `file_faults`, which may inject an error, and notes what a power loss co
 server, the functions act as usual.
 """
 
-from __future__ import annotations
-
 import builtins
 import io
 import os

@@ -4,8 +4,6 @@ The real times would differ between runs, and would not fit the server's own clo
 a Raft that picks its newest snapshot by its time of modification. `file_functions` calls this.
 """
 
-from __future__ import annotations
-
 import os
 import time
 from functools import cache

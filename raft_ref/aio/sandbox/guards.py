@@ -7,8 +7,6 @@ a callback that never returns, since all servers share one thread.
 The guards catch mistakes. They do not confine hostile code. `wall` stops what they do not know.
 """
 
-from __future__ import annotations
-
 import atexit
 import re
 import signal

@@ -4,8 +4,6 @@ A Raft that keeps its state in global variables is imported anew at every start 
 (`Server.import_fresh`), which a check does thousands of times.
 """
 
-from __future__ import annotations
-
 from importlib.machinery import SourceFileLoader
 from typing import Any
 

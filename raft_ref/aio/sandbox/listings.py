@@ -5,8 +5,6 @@ has used. Linux promises no order of entries, so the run chooses one (`raft_ref.
 exposes a Raft which loads the segments of its log without sorting them.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterable, Iterator
 from typing import Any, Self

@@ -6,8 +6,6 @@ replacement, and `rebind` updates the earlier references. `when_imported` patche
 library only if the Raft imports it.
 """
 
-from __future__ import annotations
-
 import _thread
 import ctypes
 import gc

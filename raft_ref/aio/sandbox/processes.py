@@ -4,8 +4,6 @@ Landlock binds a child too. But the kit could not tell what the child was denied
 still change a file's mode. So only an import may start a process, and only to ask a question.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import signal
@@ -16,7 +14,7 @@ from typing import Any
 
 from raft_ref.aio.errors import is_import_of_library, refuse_here
 from raft_ref.aio.loop import current, stop_if_faulty
-from raft_ref.aio.sandbox.patching import on_audit, wrap
+from raft_ref.aio.sandbox.patching import on_audit, when_imported, wrap
 from raft_ref.support import landlock
 
 _COMMANDS = {"subprocess.Popen": 1, "os.posix_spawn": 1, "os.system": 0}
@@ -38,6 +36,14 @@ def install() -> None:
     wrap(os, "abort", _end_process)
     wrap(signal, "raise_signal", _end_process)
     wrap(import_module("_posixsubprocess"), "fork_exec", _fork_exec)
+    when_imported("multiprocessing.synchronize", _patch_locks)
+
+
+def _patch_locks(module: Any) -> None:
+    """Make multiprocessing's locks as for ``fork``. Other locks start a process to track them."""
+    context = import_module("multiprocessing").get_context("fork")
+    create = module.SemLock.__init__
+    module.SemLock.__init__ = lambda *arguments, ctx: create(*arguments, ctx=context)
 
 
 def _fork_exec(real: Any, command: Any, /, *others: Any) -> Any:

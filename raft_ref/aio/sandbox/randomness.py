@@ -4,8 +4,6 @@ The checker returns to a state of a server by repeating its events, so a random 
 must come out the same each time. `raft_ref.aio.machine` calls `reseed` for that.
 """
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import os

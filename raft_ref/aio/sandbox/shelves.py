@@ -5,8 +5,6 @@ private directory. So `dbm.dumb`, which is pure Python, replaces them. For a sim
 database still counts as synced when the implementation that this Python would have chosen syncs.
 """
 
-from __future__ import annotations
-
 import os
 from contextlib import suppress
 from functools import partial, partialmethod

@@ -11,8 +11,6 @@ FULL or EXTRA  any              at once
 =============  ===============  ========================================
 """
 
-from __future__ import annotations
-
 import os
 import re
 import sys

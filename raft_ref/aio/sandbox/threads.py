@@ -4,8 +4,6 @@ Their work goes to the executor of the virtual event loop instead. There the che
 finishes; see `raft_ref.aio.loop`.
 """
 
-from __future__ import annotations
-
 import asyncio
 from functools import partial
 from typing import Any

@@ -4,8 +4,6 @@ These are the attributes of the project's modules, classes and global objects. O
 server is seen to change during `calibration` are exchanged, so the others cost nothing.
 """
 
-from __future__ import annotations
-
 import asyncio
 import copy
 import enum
@@ -21,12 +19,12 @@ from collections import deque
 from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from types import BuiltinFunctionType, ModuleType
-from typing import Any, ClassVar, TypeAlias
+from typing import Any, ClassVar
 
 from raft_ref.aio.errors import is_installed, is_ours
 from raft_ref.aio.values import SCALARS
 
-_Place: TypeAlias = tuple[int, str]
+type _Place = tuple[int, str]
 """The ``id`` of an object, and the name of one of its attributes."""
 
 _UNSET = object()
@@ -87,7 +85,9 @@ class Variables:
             names = vars(owner)
             # Look for rebound names only if some attribute is another object than last time.
             (values, mutable) = _last_seen.get(number, ((), ()))
-            if len(names) != len(values) or not all(map(operator.is_, names.values(), values)):
+            if len(names) != len(values) or not all(
+                map(operator.is_, names.values(), values, strict=False)
+            ):
                 mutable = [
                     it for it in names if names[it] is not _initial.get((number, it), _UNSET)
                 ]

@@ -18,8 +18,6 @@ during Python's shutdown.
 The kit's own few writes are done by a thread that starts before the restriction; see `outside`.
 """
 
-from __future__ import annotations
-
 import _thread
 import atexit
 import os
@@ -34,7 +32,7 @@ from contextlib import suppress
 from functools import partial
 from importlib.machinery import SourceFileLoader
 from queue import SimpleQueue
-from typing import Any, TypeVar
+from typing import Any
 
 from raft_ref.aio.errors import begin_exit, refuse_here
 from raft_ref.aio.files import WRITING, Files, absolute, temporary_directory, using
@@ -43,7 +41,6 @@ from raft_ref.aio.sandbox import databases
 from raft_ref.aio.sandbox.patching import on_audit
 from raft_ref.support import landlock
 
-_Result = TypeVar("_Result")
 _PATHS: dict[str, tuple[tuple[int, int | None], ...]] = {
     **dict.fromkeys(["open", "os.truncate", "os.chflags"], ((0, None),)),
     **dict.fromkeys(["os.setxattr", "os.removexattr"], ((0, None),)),
@@ -79,14 +76,14 @@ def install() -> None:
     on_audit(["sqlite3.connect"], _check_database)
 
 
-def outside(function: Callable[..., _Result], /, *args: Any, **kwargs: Any) -> _Result:
+def outside[ResultT](function: Callable[..., ResultT], /, *args: Any, **kwargs: Any) -> ResultT:
     """Call ``function`` on the real files, outside the wall."""
     with using(None):
         if _outside_thread is None or is_outside() or sys.is_finalizing():
             return function(*args, **kwargs)
         loop, current.loop = current.loop, None  # a server's locks are not real
         try:
-            result = Future[_Result]()
+            result = Future[ResultT]()
             _jobs.put((partial(function, *args, **kwargs), result))
             return result.result()
         finally:

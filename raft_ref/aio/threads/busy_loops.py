@@ -8,19 +8,17 @@ A *slice* is one turn of a thread, until it next waits. ``inner`` and ``outer`` 
 that were set before, such as that of coverage, and are still called.
 """
 
-from __future__ import annotations
-
 import dis
 import sys
 import traceback
 from collections.abc import Callable
 from types import FrameType
-from typing import Any, TypeAlias
+from typing import Any
 
 from raft_ref.aio.errors import is_ours
 from raft_ref.aio.threads.scheduler import Thread
 
-_Function: TypeAlias = tuple[str, int]
+_Function = tuple[str, int]
 """The file and first line of a function."""
 
 _LINES_OF_A_SEARCH = 5000

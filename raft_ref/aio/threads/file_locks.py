@@ -5,8 +5,6 @@ would also stop the holder. So each call is tried without waiting, and repeated 
 threads have run.
 """
 
-from __future__ import annotations
-
 import math
 import sys
 from functools import partial

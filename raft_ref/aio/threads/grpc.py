@@ -5,8 +5,6 @@ servers are replaced by the classes here, which imitate them. Generated stubs an
 unchanged, the latter in the server's own pool of threads. Only unary calls are carried.
 """
 
-from __future__ import annotations
-
 import sys
 import threading
 from collections.abc import Callable

@@ -6,8 +6,6 @@ differ when a run is shortened. Libraries that cannot be simulated, such as Zero
 with advice. `raft_ref.aio.serving` calls `install` once.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import sys

@@ -4,8 +4,6 @@ The simulated threads are greenlets (`scheduler`), so to Python all of them are 
 access first swaps in the running thread's attributes, if another has made the last access.
 """
 
-from __future__ import annotations
-
 import _thread
 import gc
 import threading

@@ -8,8 +8,6 @@ Who holds a lock is stored for each server, since a global lock is one object fo
 Waiting threads get a lock in the order of their arrival.
 """
 
-from __future__ import annotations
-
 import _thread
 import dis
 import gc

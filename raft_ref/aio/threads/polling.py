@@ -6,8 +6,6 @@ replacements ask each socket whether it is ready, and otherwise suspend the thre
 A pipe is a real one, which only threads of the same server use, so that a write can wake a reader.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import select

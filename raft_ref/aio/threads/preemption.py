@@ -13,8 +13,6 @@ The points are found and numbered in the *trial*, a run before the check in whic
 ``sections`` are the locks that it holds.
 """
 
-from __future__ import annotations
-
 import dis
 import re
 import sys

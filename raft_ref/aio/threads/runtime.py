@@ -5,8 +5,6 @@ table of their sockets, sleeps in virtual time, and turns for the threads that p
 instead of waiting. Each `raft_ref.aio.process.Process` has one.
 """
 
-from __future__ import annotations
-
 import asyncio
 import sys
 import threading

@@ -10,8 +10,6 @@ the server, each thread is unwound by the exception `Crash`.
 A *slice* is one turn of a thread, from a switch to it until its next wait.
 """
 
-from __future__ import annotations
-
 import asyncio
 import sys
 import threading

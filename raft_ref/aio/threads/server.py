@@ -4,8 +4,6 @@ asyncio.
 `raft_ref.aio.server.Server` documents the methods and settings that both kinds share.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 import threading

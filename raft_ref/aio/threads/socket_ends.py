@@ -4,8 +4,6 @@ That network is built like asyncio's: it calls a protocol when data arrives. An 
 protocol. It buffers the data, and wakes the threads that wait in ``recv`` or ``accept``.
 """
 
-from __future__ import annotations
-
 import asyncio
 import socket
 from collections import deque

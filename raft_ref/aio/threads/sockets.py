@@ -12,8 +12,6 @@ it connects or listens, and a `Connection` if it leads to another server. A *fra
 one message.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import socket

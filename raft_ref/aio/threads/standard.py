@@ -5,8 +5,6 @@ user's `threading.Thread` object stays, and is called the *face* of that greenle
 events, timers, queues and pools are Python's own, and run on the simulated `locks`.
 """
 
-from __future__ import annotations
-
 import _thread
 import builtins
 import concurrent.futures

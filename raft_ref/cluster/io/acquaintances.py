@@ -21,8 +21,6 @@ copy goes unnoticed, and can lose acknowledged writes:
 - ``raft.db-wal`` is cut or removed after a power cut, or rolled back together with its watermark.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field

@@ -7,8 +7,6 @@ It connects to the port for servers, and authenticates as they do: by the cluste
 server's certificate, or both. It finds the leader by itself.
 """
 
-from __future__ import annotations
-
 import socket
 import time
 from collections.abc import Iterator

@@ -6,10 +6,6 @@ sends one request as JSON, and gets one answer. A request asks for the server's 
 *order*, such as to add a member. `admin` is the operator's side.
 """
 
-from __future__ import annotations
-
-from typing import TypeAlias
-
 import msgspec
 from msgspec import Struct
 
@@ -55,8 +51,8 @@ class ServerStatus(Struct, frozen=True, tag="server"):
     """The share that has arrived of a snapshot on its way here."""
 
 
-AdminRequest: TypeAlias = AdminOrder | StatusRequest
-AdminResponse: TypeAlias = AdminAnswer | ServerStatus
+AdminRequest = AdminOrder | StatusRequest
+AdminResponse = AdminAnswer | ServerStatus
 
 _UNREADABLE = (msgspec.DecodeError, UnicodeDecodeError, RecursionError)
 _requests: msgspec.json.Decoder[AdminRequest] = msgspec.json.Decoder(AdminRequest)

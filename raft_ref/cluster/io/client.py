@@ -4,21 +4,19 @@
 cluster.
 """
 
-from __future__ import annotations
-
 import asyncio
 import socket
 from asyncio import StreamReader, StreamWriter
 from collections.abc import Sequence
-from typing import Self, TypeAlias
+from typing import Self
 
 import hiredis
 
 from raft_ref.cluster.io.settings import Address
 from raft_ref.cluster.server.timers import Seconds
 
-Word: TypeAlias = bytes | str | int
-ReplyValue: TypeAlias = bytes | int | str | list[bytes | None] | None
+type Word = bytes | str | int
+type ReplyValue = bytes | int | str | list[bytes | None] | None
 """A reply that is not an error."""
 
 

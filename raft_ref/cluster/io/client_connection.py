@@ -16,8 +16,6 @@ log. So a read goes through the log if earlier commands are on their way there, 
 until earlier reads are answered.
 """
 
-from __future__ import annotations
-
 import asyncio
 from asyncio import BaseTransport, BufferedProtocol, Transport
 from collections import deque
@@ -25,7 +23,7 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
-from typing import Protocol, TypeAlias, cast
+from typing import Protocol, cast
 
 from raft_ref.cluster.io.limits import Bytes, ClientLimits
 from raft_ref.cluster.io.logs import EventLog
@@ -44,8 +42,8 @@ from raft_ref.cluster.server.replies import Reply
 from raft_ref.cluster.server.timers import Seconds
 from raft_ref.types import Command
 
-OnReply: TypeAlias = Callable[[Reply], None]
-Facts: TypeAlias = Mapping[str, object]
+OnReply = Callable[[Reply], None]
+type Facts = Mapping[str, object]
 
 MAX_PIPELINED = 128
 """Open requests of one client. The server reads no further commands until one is answered: all

@@ -7,11 +7,8 @@ Every resource that clients can occupy is limited (see `limits`), and a client t
 is disconnected.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Mapping
-from typing import TypeAlias
 
 from raft_ref.cluster.io.client_connection import ClientConnection, Facts, OnReply
 from raft_ref.cluster.io.limits import ClientLimits
@@ -21,7 +18,7 @@ from raft_ref.cluster.server.commands import Words, as_text
 from raft_ref.cluster.server.timers import Seconds
 from raft_ref.types import Command
 
-Execute: TypeAlias = Callable[[Command, OnReply], None]
+type Execute = Callable[[Command, OnReply], None]
 
 CHECK_INTERVAL: Seconds = 0.25
 """The time between two checks of the limits on time and on memory."""

@@ -7,8 +7,6 @@ above it. A process that was killed may have left any of these undone, and the n
 it reads what the kernel holds in memory. So a server syncs all that it reads at a start.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from contextlib import suppress

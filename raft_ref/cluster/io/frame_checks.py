@@ -4,8 +4,6 @@ A *frame* is one message between two servers. `wire` decodes it and checks its t
 these functions for the checks that involve several fields. Each raises `Malformed`.
 """
 
-from __future__ import annotations
-
 from typing import assert_never
 
 from raft_ref.cluster.server.commands import MAX_TEXT, InvalidCommand, as_words

@@ -4,8 +4,6 @@ With a plain `asyncio.StreamReader`, each frame would wake a task. After the han
 `peer_listener` has this subclass pass frames straight to a callback as their bytes arrive.
 """
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from collections.abc import Callable

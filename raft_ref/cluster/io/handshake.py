@@ -39,15 +39,13 @@ The handshake is JSON, whatever the format of the frames that follow. So servers
 versions can still report that they do not match.
 """
 
-from __future__ import annotations
-
 import secrets
 from collections.abc import Callable
 from contextlib import suppress
 from enum import Enum
 from hashlib import sha256
 from hmac import compare_digest, digest
-from typing import Annotated, Literal, TypeAlias
+from typing import Annotated, Literal
 
 import msgspec
 from msgspec import Meta, Struct
@@ -67,7 +65,7 @@ MAX_HANDSHAKE = 4096
 SAME_RELEASE = "run the same release of raft-ref on all servers: stop all, upgrade, and start them"
 """The remedy for servers that use different versions of the protocol."""
 
-FinalVerdict: TypeAlias = Literal["removed", "lost", "unjoined"]
+type FinalVerdict = Literal["removed", "lost", "unjoined"]
 """Why a server must stop: it was removed, has lost data, or has founded a cluster of its own."""
 
 _Nonce = Annotated[bytes, Meta(min_length=NONCE_SIZE, max_length=NONCE_SIZE)]
@@ -159,7 +157,7 @@ class HandshakeRefusal(Struct, frozen=True, tag="refusal", omit_defaults=True):
     verdict: FinalVerdict | None = None
 
 
-_Step: TypeAlias = (
+_Step = (
     Hello
     | OperatorHello
     | Challenge

@@ -20,8 +20,6 @@ transaction. Each *run*, or start, of the server has a random *token*. The *reco
 the server's other facts, such as its snapshot.
 """
 
-from __future__ import annotations
-
 import json
 import sqlite3
 from collections.abc import Iterator
@@ -193,7 +191,7 @@ class InspectedDatabase:
         entries = tuple(map(entry_in, found))
         log = Log(entries) if base is None else Log(entries, base.index, base.term, base.members)
         expected = entry_rows(log.snapshot_index + 1, entries, first)
-        if log.last_index != last_index or any(map(ne, found, expected)):
+        if log.last_index != last_index or any(map(ne, found, expected, strict=False)):
             raise damaged(self._path, "the log is incomplete, or has a wrong checksum")
         # The checksum is the fourth column of the query above.
         self.last_checksum = found[-1][3] if found else first

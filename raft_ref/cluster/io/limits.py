@@ -26,14 +26,12 @@ Idle clients are not disconnected by default, as in Redis. Where clients are not
 ``timeout``: otherwise they can occupy all ``maxclients`` connections.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple
 
-Bytes: TypeAlias = int
+type Bytes = int
 
 _SIZE = re.compile(r"(\d{1,15})(b|k|kb|m|mb|g|gb)?", re.IGNORECASE | re.ASCII)
 _UNITS = {"": 1, "b": 1, "k": 10**3, "kb": 2**10, "m": 10**6, "mb": 2**20, "g": 10**9, "gb": 2**30}

@@ -7,8 +7,6 @@ advance, and one loop without asyncio serves all clients. So a client costs abou
 for a request, whichever protocol it speaks, and takes little from servers on the same machine.
 """
 
-from __future__ import annotations
-
 import selectors
 import socket
 from collections.abc import Sequence

@@ -5,8 +5,6 @@ server a directory with its settings (`local_settings`), and a `Member` controls
 process.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import signal
@@ -18,7 +16,7 @@ from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from types import MappingProxyType
-from typing import Self, TypeVar
+from typing import Self
 
 from raft_ref.cluster.io.admin import Admin
 from raft_ref.cluster.io.client import Client, ClientError
@@ -45,8 +43,6 @@ from raft_ref.cluster.server.timers import Seconds
 from raft_ref.support.documents import read_toml
 from raft_ref.support.systems import require
 from raft_ref.types import NodeId
-
-T = TypeVar("T")
 
 POLL_TIMEOUT: Seconds = 1.0
 """How long to wait for a reply to ``INFO``, if the server will be asked again."""
@@ -171,7 +167,7 @@ class Member:
         try:
             line = json.loads(lines[-1])
             return str(line.get("problem", line["event"]))
-        except (ValueError, TypeError, KeyError):
+        except ValueError, TypeError, KeyError:
             return lines[-1]
 
 
@@ -378,7 +374,7 @@ class LocalCluster:
             raise ServiceError(f"no server runs: {members[0].last_log_message()}")
 
 
-def wait_for(poll: Callable[[], T | None], what: str, within: Seconds = 30.0) -> T:
+def wait_for[T](poll: Callable[[], T | None], what: str, within: Seconds = 30.0) -> T:
     """Call ``poll`` until it returns a true value, and return that. Raises `TimeoutError`."""
     end = time.monotonic() + within
     while not (found := poll()):

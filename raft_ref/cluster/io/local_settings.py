@@ -5,14 +5,12 @@ free ports on loopback. The *founders* are the cluster's first members. `setting
 file, and reads it.
 """
 
-from __future__ import annotations
-
 import os
 import secrets
 from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path
-from typing import Any, TypeAlias
+from typing import Any
 
 from raft_ref.cluster.io.durable import write_durably
 from raft_ref.cluster.io.loopback import HOST, free_ports
@@ -22,7 +20,7 @@ from raft_ref.cluster.io.snapshot_files import DirectoryFiles
 from raft_ref.cluster.server.jobs import snapshot_names
 from raft_ref.types import NodeId
 
-Links: TypeAlias = Mapping[tuple[NodeId, NodeId], Address]
+type Links = Mapping[tuple[NodeId, NodeId], Address]
 """By connecting server and destination: the address to connect to."""
 
 SETTINGS = "settings.toml"

@@ -5,8 +5,6 @@ tasks that were never awaited, warnings, and text printed to standard error. So 
 the logs can rely on every line being JSON.
 """
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import io

@@ -4,8 +4,6 @@ Each server's settings must name the ports of all others before any of them star
 cannot just bind port 0, and its ports must stay free until it binds them.
 """
 
-from __future__ import annotations
-
 import socket
 
 from raft_ref.cluster.io.settings import Address

@@ -5,8 +5,6 @@ and supplies totals for the Redis command ``INFO``. Counting is on the path of e
 counters are plain numbers, which are converted only when they are collected.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from bisect import bisect_left

@@ -5,8 +5,6 @@ a request without a timeout. So only its WSGI application is used, which negotia
 compression, and selects metrics by ``?name[]=``.
 """
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from email.parser import BytesHeaderParser
@@ -38,7 +36,7 @@ async def serve_metrics(address: Address, registry: CollectorRegistry) -> asynci
                 async with room, asyncio.timeout(MAX_DURATION):
                     writer.write(_response(await reader.readuntil(b"\r\n\r\n"), registry))
                     await writer.drain()
-        except (OSError, asyncio.IncompleteReadError, asyncio.LimitOverrunError):
+        except OSError, asyncio.IncompleteReadError, asyncio.LimitOverrunError:
             writer.transport.abort()  # `close` would wait until the client has read everything
             _log.warning("metrics not served", address=str(writer.get_extra_info("peername")))
         finally:

@@ -13,14 +13,11 @@ Term and vote, the rows of commands, their checksums, and their meaning are the 
 formats. So a migration takes the same time for a log of any length.
 """
 
-from __future__ import annotations
-
 import sqlite3
 from collections.abc import Callable, Mapping
-from typing import TypeAlias
 from zlib import crc32
 
-Migration: TypeAlias = Callable[[sqlite3.Connection, str, str], None]
+type Migration = Callable[[sqlite3.Connection, str, str], None]
 """Converts a database to the next format, given the name and the members of its cluster as the
 table ``identity`` stores them. Raises `sqlite3.DatabaseError` if it is not in the format that it
 records."""

@@ -12,8 +12,6 @@ and *news* is a change in that: a peer's new *run* (start), which must be stored
 that this server must stop, as after its removal.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Mapping
 from contextlib import ExitStack, closing

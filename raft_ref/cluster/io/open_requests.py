@@ -5,8 +5,6 @@ at once, so that clients cannot use up the memory. If the server does not answer
 its disk hangs, the client gets an answer from here.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from itertools import count, takewhile

@@ -4,8 +4,6 @@
 the Raft server, unless `refusal_of` finds that it does not fit this server's settings.
 """
 
-from __future__ import annotations
-
 from raft_ref import role_name
 from raft_ref.cluster.io.acquaintances import Acquaintances
 from raft_ref.cluster.io.admin_protocol import MemberStatus, ServerStatus

@@ -8,15 +8,13 @@ there are, how long they may take and how much they may send. So somebody withou
 certificate can keep neither memory nor file descriptors from others.
 """
 
-from __future__ import annotations
-
 import asyncio
 import ssl
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field
 from functools import partial
 from time import perf_counter
-from typing import TypeAlias, cast
+from typing import cast
 
 import msgspec
 
@@ -39,9 +37,9 @@ from raft_ref.cluster.server.frames import Frame, Malformed
 from raft_ref.cluster.server.timers import Seconds
 from raft_ref.types import NodeId, Term
 
-OnFrame: TypeAlias = Callable[[NodeId, Frame], None]
-CurrentTerm: TypeAlias = Callable[[], Term]
-OnOrder: TypeAlias = Callable[[AdminRequest], Awaitable[AdminResponse]]
+type OnFrame = Callable[[NodeId, Frame], None]
+type CurrentTerm = Callable[[], Term]
+type OnOrder = Callable[[AdminRequest], Awaitable[AdminResponse]]
 
 HANDSHAKE_TIMEOUT: Seconds = 5.0
 """For TLS and the whole handshake."""
@@ -136,7 +134,7 @@ class PeerListener:
         except Refused as error:
             self._refused(str(error), address)
             writer.write(wire.with_length(refusal(str(error), error.verdict)))
-        except (asyncio.IncompleteReadError, OSError):
+        except asyncio.IncompleteReadError, OSError:
             pass  # the peer connects again if it wants to
         finally:
             if source is not None and self._current.get(source) is writer:

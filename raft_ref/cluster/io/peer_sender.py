@@ -9,8 +9,6 @@ the previous ones have been sent. Large frames are written in pieces, and other 
 turn after each. A small Raft message that would not have to wait is written at once.
 """
 
-from __future__ import annotations
-
 import asyncio
 import ssl
 from contextlib import suppress

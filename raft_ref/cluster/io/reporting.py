@@ -5,8 +5,6 @@ results here instead: each *batch*, the steps and effects of some inputs, and ea
 piece of work on snapshot files.
 """
 
-from __future__ import annotations
-
 from raft_ref import role_name
 from raft_ref.cluster.io.logs import EventLog
 from raft_ref.cluster.io.metrics import ServerMetrics

@@ -8,13 +8,10 @@ such as ``HELLO``. These are answered here, as far as stock clients need them. C
 key-value store are replicated, or read by index.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
 from hashlib import sha256
 from hmac import compare_digest
-from typing import TypeAlias
 
 from raft_ref.cluster.io.limits import Bytes, ClientLimits
 from raft_ref.cluster.io.resp_parser import CommandParser, ProtocolError
@@ -61,7 +58,7 @@ class SendAndClose:
     content: bytes
 
 
-Instruction: TypeAlias = SendReply | Replicate | ReadByIndex | SendInfo | SendAndClose
+type Instruction = SendReply | Replicate | ReadByIndex | SendInfo | SendAndClose
 
 
 @dataclass(slots=True)

@@ -12,8 +12,6 @@ such lines to a server on loopback, in the body of a request. So a line of HTTP 
 Error messages are those of Redis where Redis has one.
 """
 
-from __future__ import annotations
-
 import re
 
 from raft_ref.cluster.io.limits import Bytes, ClientLimits

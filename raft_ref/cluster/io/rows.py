@@ -6,10 +6,7 @@ last. So damaged, missing or outdated rows are noticed at the start, instead of 
 promises.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
-from typing import TypeAlias
 from zlib import crc32
 
 import msgspec
@@ -51,7 +48,7 @@ CREATE TABLE run (epoch INTEGER PRIMARY KEY, token INTEGER NOT NULL);
 _COMMAND, _NOOP, _CONFIGURATION = range(3)
 """The values of ``kind``. For a configuration, ``command`` has the members as JSON."""
 
-EntryRow: TypeAlias = tuple[int, int, str, int, int]
+type EntryRow = tuple[int, int, str, int, int]
 
 
 class ServerRun(Struct, frozen=True, forbid_unknown_fields=True):

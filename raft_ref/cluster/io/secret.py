@@ -5,8 +5,6 @@ optional *password*, as in Redis. The settings name both files. `make_secret` wr
 new cluster.
 """
 
-from __future__ import annotations
-
 import secrets
 from pathlib import Path
 

@@ -6,8 +6,6 @@ gets SIGTERM or SIGINT, or is removed from its cluster.
 All that it writes is private to its user, since the files hold the clients' values.
 """
 
-from __future__ import annotations
-
 import asyncio
 import ctypes
 import gc

@@ -6,8 +6,6 @@ numbered call in a session (dissertation §6.3). So it can retry at any server u
 reply, and the write is applied exactly once.
 """
 
-from __future__ import annotations
-
 import os
 import threading
 import time

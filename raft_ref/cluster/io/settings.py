@@ -47,15 +47,13 @@ directory of another cluster. ``raft-ref cluster run`` chooses a random name. At
 gives addresses, which take precedence over those in the log.
 """
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, fields
 from ipaddress import ip_address
 from pathlib import Path
 from types import MappingProxyType
-from typing import Annotated, NamedTuple, TypeAlias
+from typing import Annotated, NamedTuple
 
 import msgspec
 from msgspec import Meta, Struct
@@ -91,7 +89,7 @@ OPTIONS: Mapping[str, str] = {
 }
 """Settings that the command line can override, with their help texts."""
 
-Options: TypeAlias = Mapping[str, str]
+type Options = Mapping[str, str]
 
 
 class SettingsError(Exception):

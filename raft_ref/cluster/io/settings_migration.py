@@ -6,8 +6,6 @@ replacement of a name depends on that name alone, so all servers of a cluster fi
 every start.
 """
 
-from __future__ import annotations
-
 import json
 from hashlib import sha256
 from typing import Any

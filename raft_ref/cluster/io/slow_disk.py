@@ -6,8 +6,6 @@ So the last AppendEntries to each follower is sent again. That is safe, since th
 any message. A leader whose disk stays stalled for a request timeout falls silent, and is replaced.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 

@@ -5,8 +5,6 @@ The server's logic only describes such work, as *jobs* (`raft_ref.cluster.server
 input.
 """
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import os
@@ -14,7 +12,6 @@ import shutil
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
-from typing import TypeAlias
 
 from raft_ref.cluster.io.durable import sync
 from raft_ref.cluster.io.logs import log_failure
@@ -84,7 +81,7 @@ class DirectoryFiles:
         return path
 
 
-LoadedSnapshot: TypeAlias = tuple[SnapshotFile, MachineImage]
+type LoadedSnapshot = tuple[SnapshotFile, MachineImage]
 
 
 def open_snapshot(directory: Path, file: SnapshotFile | None) -> LoadedSnapshot | None:

@@ -4,8 +4,6 @@ Python lacks the name of an option if it was built with old headers, as conda-fo
 kernel or a sandbox may refuse one. A connection then works without it.
 """
 
-from __future__ import annotations
-
 import socket
 import sys
 from contextlib import suppress

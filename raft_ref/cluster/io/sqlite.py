@@ -23,8 +23,6 @@ one start of the server, numbered by its *epoch*. A *note* is opaque data that i
 change.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import sqlite3

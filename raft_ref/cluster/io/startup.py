@@ -8,8 +8,6 @@ A *run* is one start of the server. It has a rising *epoch*, a random token, and
 of its data directory, by which peers notice a server that has lost or rolled back its data.
 """
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 from dataclasses import replace

@@ -5,8 +5,6 @@ them runs inside `storage_errors`, so that it stops with a `StorageError` that n
 problem and, where there is one, the remedy.
 """
 
-from __future__ import annotations
-
 import sqlite3
 from collections.abc import Iterator
 from contextlib import contextmanager

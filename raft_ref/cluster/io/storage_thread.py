@@ -5,8 +5,6 @@ server awaits `StorageThread.save` before it sends the messages that depend on t
 one save at a time, so a single thread and two queues suffice.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from queue import Empty, SimpleQueue

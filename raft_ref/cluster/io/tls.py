@@ -6,8 +6,6 @@ tells whether the peer is the server that it claims to be, so that no member can
 name.
 """
 
-from __future__ import annotations
-
 import ssl
 from collections.abc import Iterable
 from contextlib import suppress

@@ -17,8 +17,6 @@ A trace that 0.1.0 has begun goes on, and does not claim the later features. Onl
 the members change must its first line say that they can; then the file is written anew, once.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

@@ -9,8 +9,6 @@ one receives them (`peer_listener`). When a server has connected to this one, th
 connects to it, too.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from random import Random

@@ -15,8 +15,6 @@ write.
 The format is described at https://www.sqlite.org/fileformat2.html#walformat.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 from struct import Struct, unpack

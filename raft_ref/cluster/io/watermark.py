@@ -12,8 +12,6 @@ The file has two slots. The first is written durably at a start. The second is o
 each transaction, and is ignored if a power cut has torn it.
 """
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 from struct import Struct

@@ -12,13 +12,11 @@ its sender violates the protocol, and the connection is closed. Other versions o
 refused in the `handshake`; see `frames.VERSION`.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from operator import attrgetter
-from typing import Annotated, Any, TypeAlias, Union, assert_never
+from typing import Annotated, Any, Union, assert_never
 from zlib import crc32
 
 import msgspec
@@ -87,7 +85,7 @@ _Servers = Annotated[frozenset[_Node], Meta(max_length=MAX_SERVERS)]
 _Checksum = Annotated[bytes, Meta(min_length=32, max_length=32)]
 _Offset = Annotated[int, Meta(ge=0, le=MAX_SNAPSHOT)]
 
-_Convert: TypeAlias = Callable[[Any], Any]
+type _Convert = Callable[[Any], Any]
 
 
 class _Forward(Struct, frozen=True, tag=-1, array_like=True, forbid_unknown_fields=True):

@@ -14,12 +14,10 @@ The *roster* is the replicated record of the members' addresses, of the removed 
 learners to promote. A method that returns a text says what the order still waits for.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from math import inf
-from typing import TypeAlias, assert_never
+from typing import assert_never
 
 from raft_ref.cluster.server.batch import OrderGiven, PendingEffects
 from raft_ref.cluster.server.frames import VERSION
@@ -46,7 +44,7 @@ MAX_ORDERS = 16
 PATIENCE = 6
 """In election timeouts: how long an order waits for its conditions, and then for its commit."""
 
-_Progress: TypeAlias = AdminAnswer | str
+type _Progress = AdminAnswer | str
 """The answer to an order, or what keeps it waiting."""
 
 

@@ -5,10 +5,7 @@ values, such as a *frame* from another server or a client's command. It returns 
 that must be saved, sent and answered, which `driver` carries out.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
-from typing import TypeAlias
 
 from raft_ref.cluster.server.coalescing import ServerStep
 from raft_ref.cluster.server.commands import Words
@@ -59,9 +56,7 @@ class StopRequested:
     """The server is to stop, as soon as `server.Server.may_stop`."""
 
 
-Input: TypeAlias = (
-    FrameArrived | CommandRequested | QueryRequested | OrderGiven | JobDone | StopRequested
-)
+type Input = FrameArrived | CommandRequested | QueryRequested | OrderGiven | JobDone | StopRequested
 
 
 @dataclass(frozen=True, slots=True)

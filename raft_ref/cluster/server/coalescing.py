@@ -18,8 +18,6 @@ later of the two commit indexes and rounds. While its sender leads, no message i
 have to reject one first.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
@@ -85,7 +83,7 @@ class Coalescer:
                         leaving[number].append(before.message)
                 pending[message.destination] = after
         self._finish(steps[-1].after, pending, leaving)
-        return tuple(map(_with_append_entries, steps, leaving))
+        return tuple(map(_with_append_entries, steps, leaving, strict=False))
 
     def _finish(
         self,

@@ -18,19 +18,15 @@ are applied. So Raft replicates one entry for many commands.
 '[["GET","k"],["DEL","k"]]'
 """
 
-from __future__ import annotations
-
 from base64 import b64decode, b64encode
 from collections.abc import Callable, Iterable, Iterator
-from typing import Any, TypeAlias, TypeVar
+from typing import Any
 
 import msgspec
 
 from raft_ref.types import Command
 
-T = TypeVar("T")
-
-Words: TypeAlias = tuple[bytes, ...]
+type Words = tuple[bytes, ...]
 """A command: its name and its arguments."""
 
 MAX_TEXT = 64 * 1024
@@ -83,7 +79,7 @@ def as_commands(entry: Command) -> tuple[Words, ...]:
         raise InvalidCommand(f"not a list of commands: {error}") from None
 
 
-def grouped(requests: Iterable[T], text_of: Callable[[T], str]) -> Iterator[list[T]]:
+def grouped[T](requests: Iterable[T], text_of: Callable[[T], str]) -> Iterator[list[T]]:
     """Splits requests into consecutive groups, each of which fits into one entry."""
     group: list[T] = []
     size = 0

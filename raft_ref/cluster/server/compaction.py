@@ -14,8 +14,6 @@ It keeps them for up to 20 election timeouts of silence, or until three more sna
 leader rewrites a snapshot that a follower rejects as damaged.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from raft_ref.cluster.server.jobs import JobResult, WriteSnapshot

@@ -7,18 +7,16 @@ Commands change a container in place. A snapshot has it as `Element`s, in an ord
 everything on which a later command depends.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, insort
 from collections import deque
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from itertools import islice, repeat
-from typing import Any, ClassVar, Literal, TypeAlias
+from typing import Any, ClassVar, Literal
 
-ContainerKind: TypeAlias = Literal["list", "set", "hash", "zset"]
+type ContainerKind = Literal["list", "set", "hash", "zset"]
 
-Element: TypeAlias = tuple[bytes, bytes | float | None]
+Element = tuple[bytes, bytes | float | None]
 """An item of a list or a set, a field with its value, or a member with its score."""
 
 
@@ -115,9 +113,9 @@ class SortedSetValue:
         return tuple(member for _, member in self.ranked[start:stop])
 
 
-Container: TypeAlias = ListValue | HashValue | SortedSetValue
+Container = ListValue | HashValue | SortedSetValue
 
-KeyContent: TypeAlias = bytes | Container
+type KeyContent = bytes | Container
 """The value of a key. A container in the store is never empty."""
 
 CONTAINERS: Mapping[ContainerKind, type[Container]] = {

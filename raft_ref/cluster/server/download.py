@@ -19,8 +19,6 @@ resumed after a restart. Only when the file is complete, verified and durable do
 InstallSnapshot.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from raft_ref.cluster.server.batch import PendingEffects

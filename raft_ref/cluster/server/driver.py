@@ -7,8 +7,6 @@ works through interfaces, so that the live cluster and the simulation share it.
 The package docstring says more on this order; see also `raft_ref.Transition`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Protocol
 

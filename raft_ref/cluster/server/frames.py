@@ -4,10 +4,8 @@ A request is forwarded to the leader *of a term*, and numbered, so that it is no
 its frame arrives twice, late, or after the leader has crashed; see `requests`.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
-from typing import TypeAlias, assert_never
+from typing import assert_never
 
 from raft_ref.cluster.server.replies import Reply, size_of_reply
 from raft_ref.messages import AppendEntries, InstallSnapshot, Message
@@ -106,9 +104,9 @@ class Reminder:
     index: Index
 
 
-SnapshotFrame: TypeAlias = SnapshotOffer | ChunkRequest | Chunk | SnapshotRejected
+SnapshotFrame = SnapshotOffer | ChunkRequest | Chunk | SnapshotRejected
 
-Frame: TypeAlias = RaftFrame | Forward | ForwardedReply | SnapshotFrame | Reminder
+Frame = RaftFrame | Forward | ForwardedReply | SnapshotFrame | Reminder
 
 
 def servers_in(source: NodeId, frame: Frame) -> frozenset[NodeId]:

@@ -7,8 +7,6 @@ requests would be unknown.
 time, even if no follower takes over.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from raft_ref.cluster.server.replica import Replica

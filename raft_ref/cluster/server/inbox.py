@@ -4,8 +4,6 @@ Clients can send more requests than a server can handle, and requests then wait.
 waited behind them, the server would start an election although the leader is alive.
 """
 
-from __future__ import annotations
-
 from raft_ref.cluster.server.batch import CommandRequested, FrameArrived, Input, QueryRequested
 from raft_ref.cluster.server.frames import OVERHEAD, RaftFrame, size_of
 from raft_ref.cluster.server.sized_queue import SizedQueue

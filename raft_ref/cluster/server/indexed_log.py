@@ -5,8 +5,6 @@ The core reads the members from the log whenever it needs them (see `raft_ref.me
 thousands of entries. `IndexedLog` is the same value, and gives the same answers at once.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from raft_ref.types import Entry, Index, Log, Members

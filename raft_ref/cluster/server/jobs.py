@@ -17,15 +17,13 @@ does not show who wrote a file, so an old file is deleted only if it begins as i
 ======================================  ===========================================================
 """
 
-from __future__ import annotations
-
 import errno
 import re
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
 from hashlib import sha256
-from typing import Protocol, TypeAlias, assert_never
+from typing import Protocol, assert_never
 
 from raft_ref.cluster.server.snapshot_format import (
     DamagedSnapshot,
@@ -122,9 +120,7 @@ class RemoveOlder:
     """The snapshot that the database named before. It is deleted even if it is damaged."""
 
 
-FileJob: TypeAlias = (
-    WriteSnapshot | ReadChunk | OpenDownload | AppendChunk | LoadDownload | RemoveOlder
-)
+type FileJob = WriteSnapshot | ReadChunk | OpenDownload | AppendChunk | LoadDownload | RemoveOlder
 
 
 @dataclass(frozen=True, slots=True)
@@ -136,7 +132,7 @@ class JobFailure:
     """Whether the content of a snapshot was wrong."""
 
 
-JobResult: TypeAlias = SnapshotFile | MachineImage | bytes | int | JobFailure | None
+type JobResult = SnapshotFile | MachineImage | bytes | int | JobFailure | None
 
 
 @dataclass(frozen=True, slots=True)

@@ -6,8 +6,6 @@ every server, and whenever the log is replayed. So the old rules still apply to 
 `roster.PROTOCOL_ENTRY`, the entry by which a cluster switches.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from math import isinf

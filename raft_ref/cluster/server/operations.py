@@ -7,11 +7,9 @@ The result of a command depends only on the store. So ``SPOP``, which is random 
 member that was added last. A command that fails changes nothing.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, MutableMapping
 from functools import partial
-from typing import NamedTuple, TypeAlias, TypeVar, cast
+from typing import NamedTuple, cast
 
 from raft_ref.cluster.server.commands import Words
 from raft_ref.cluster.server.containers import (
@@ -42,9 +40,7 @@ from raft_ref.cluster.server.replies import (
     Value,
 )
 
-C = TypeVar("C", bound=Container)
-
-Store: TypeAlias = MutableMapping[bytes, KeyContent]
+Store = MutableMapping[bytes, KeyContent]
 
 MAX_COMMAND_WORDS = 1000
 
@@ -160,7 +156,7 @@ def _noop(_store: Store, _words: Words) -> Reply:
 # --- containers ----------------------------------------------------------------------------------
 
 
-def _found(store: Store, key: bytes, kind: type[C]) -> C:
+def _found[C: Container](store: Store, key: bytes, kind: type[C]) -> C:
     """The container at a key; an empty one if the key does not exist."""
     found = store.get(key)
     if found is None:
@@ -170,7 +166,7 @@ def _found(store: Store, key: bytes, kind: type[C]) -> C:
     return found
 
 
-def _changing(
+def _changing[C: Container](
     kind: type[C], change: Callable[[C, Words], Reply]
 ) -> Callable[[Store, Words], Reply]:
     """The command that changes the container at its key, given the words after that."""

@@ -5,16 +5,14 @@
 An order names a goal, so it may be repeated: one whose goal is reached is answered ``done``.
 """
 
-from __future__ import annotations
-
-from typing import Annotated, Literal, TypeAlias
+from typing import Annotated, Literal
 
 from msgspec import Meta, Struct
 
-ServerNumber: TypeAlias = Annotated[int, Meta(ge=0, le=2**63 - 1)]
+ServerNumber = Annotated[int, Meta(ge=0, le=2**63 - 1)]
 """The number of a server: any that its database can store."""
 
-AddressText: TypeAlias = Annotated[str, Meta(max_length=100)]
+AddressText = Annotated[str, Meta(max_length=100)]
 
 
 class AddServer(Struct, frozen=True, tag="add", forbid_unknown_fields=True):
@@ -45,7 +43,7 @@ class TransferLeadership(Struct, frozen=True, tag="transfer", forbid_unknown_fie
     server: ServerNumber | None = None
 
 
-AdminOrder: TypeAlias = AddServer | PromoteServer | RemoveServer | TransferLeadership
+AdminOrder = AddServer | PromoteServer | RemoveServer | TransferLeadership
 
 
 class AdminAnswer(Struct, frozen=True, tag="answer"):

@@ -15,8 +15,6 @@ heartbeat does. Frames are encoded only when they are taken, so those replaced o
 little.
 """
 
-from __future__ import annotations
-
 from raft_ref.cluster.server.frames import Frame, RaftFrame, size_of
 from raft_ref.cluster.server.sized_queue import SizedQueue
 from raft_ref.messages import AppendEntries

@@ -4,8 +4,6 @@ For that time, `state_machine` freezes the store's dict for the writing thread, 
 `Overlay`. That keeps the changes apart, and reads through to the frozen dict for all other keys.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, MutableMapping
 
 from raft_ref.cluster.server.containers import KeyContent

@@ -11,8 +11,6 @@ follower's message may have been lost.
 A read changes nothing, so one that is not answered in time is *not done*.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from dataclasses import dataclass, field
 from math import inf

@@ -8,8 +8,6 @@ server has collected to be saved and sent.
 the server, and records the step for the batch.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from random import Random

@@ -6,8 +6,6 @@ entries before earlier ones are acknowledged (see `raft_ref.extensions.pipelinin
 small enough to be encoded and decoded quickly, since heartbeats wait behind them.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from raft_ref.config import Config, Window

@@ -7,9 +7,7 @@ A leader also sends replies to the server that has forwarded a command. So their
 part of the format between servers, and must not change.
 """
 
-from __future__ import annotations
-
-from typing import Annotated, TypeAlias
+from typing import Annotated
 
 from msgspec import Meta, Struct
 
@@ -48,7 +46,7 @@ class Failed(Struct, frozen=True, tag=True, forbid_unknown_fields=True):
     reason: str
 
 
-Reply: TypeAlias = Done | Value | Count | Items | Failed
+Reply = Done | Value | Count | Items | Failed
 
 NOT_DONE = "TRYAGAIN"
 """The error code for a command that was not applied and never will be: the client may retry it."""

@@ -26,20 +26,18 @@ terms that it had already reached when it started. It must not append them, sinc
 so before the restart; for the same reason, it must not reject them as not appended.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from operator import attrgetter
-from typing import Literal, NamedTuple, TypeAlias
+from typing import Literal, NamedTuple
 
 from raft_ref.cluster.server.frames import Forward, ForwardedReply, ForwardId
 from raft_ref.cluster.server.replies import Reply, not_done, unknown
 from raft_ref.cluster.server.timers import Seconds
 from raft_ref.types import Command, Index, NodeId, Term
 
-RequestId: TypeAlias = int
+type RequestId = int
 """Identifies a request of a client of this server. The host chooses it."""
 
 MAX_INCARNATIONS = 100_000
@@ -57,7 +55,7 @@ class RemoteOrigin:
     """The request is only for the leader of this term."""
 
 
-Origin: TypeAlias = RequestId | RemoteOrigin
+type Origin = RequestId | RemoteOrigin
 
 
 @dataclass(slots=True, eq=False)
@@ -86,7 +84,7 @@ class ToServer(NamedTuple):
     reply: ForwardedReply
 
 
-RequestAnswer: TypeAlias = ToClient | ToServer
+type RequestAnswer = ToClient | ToServer
 
 
 @dataclass(slots=True)

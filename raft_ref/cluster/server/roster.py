@@ -8,8 +8,6 @@ A number that was removed is never used again: Raft assumes that a server which 
 does not return under its old name (see `raft_ref.extensions.membership`).
 """
 
-from __future__ import annotations
-
 import msgspec
 from msgspec import Struct
 from msgspec.structs import replace

@@ -12,8 +12,6 @@ The quorum consists of the followers that were the fastest. Now and then a round
 find out which these are. So does each round while one of them has entries to write.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from dataclasses import dataclass, field
 from math import inf

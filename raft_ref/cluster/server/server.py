@@ -10,8 +10,6 @@ snapshot files, and an *order* is an operator's request. An *epoch* is a stored 
 with each start, so that a restarted server never repeats the number of a read request.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from math import inf

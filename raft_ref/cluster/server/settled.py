@@ -10,8 +10,6 @@ request or a voter's reply has the same result as in a cluster of these voters w
 fixed. So the core gets the `Config` of that cluster. A test compares the two in simulation.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 from raft_ref.cluster.server.indexed_log import IndexedLog

@@ -4,15 +4,10 @@ A Raft server's `inbox` and `outbox` use it, since one message may hold a few by
 The caller gives each item's size, and decides what to drop.
 """
 
-from __future__ import annotations
-
 from collections import deque
-from typing import Generic, TypeVar
-
-T = TypeVar("T")
 
 
-class SizedQueue(Generic[T]):
+class SizedQueue[T]:
     """Items in the order in which they were added."""
 
     def __init__(self) -> None:

@@ -11,11 +11,9 @@ The file has no checksum of its own. Whoever names it, the database or an offer,
 its SHA-256 (`storage.SnapshotFile`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from hashlib import sha256
-from typing import Literal, TypeAlias, TypeVar
+from typing import Literal
 
 import msgspec
 from msgspec import Struct
@@ -32,8 +30,6 @@ from raft_ref.cluster.server.roster import Roster
 from raft_ref.cluster.server.state_machine import MachineImage
 from raft_ref.cluster.server.storage import SnapshotFile
 from raft_ref.types import Index
-
-T = TypeVar("T")
 
 BLOCK = 2**17
 """A block ends with the item that makes it this large, in bytes."""
@@ -65,7 +61,7 @@ class _KeysBlock(Struct, tag="keys", array_like=True):
     store: dict[bytes, bytes]
 
 
-_ContainerPart: TypeAlias = tuple[bytes, ContainerKind, list[Element]]
+type _ContainerPart = tuple[bytes, ContainerKind, list[Element]]
 """A key, and the next elements of its container."""
 
 
@@ -73,7 +69,7 @@ class _PartsBlock(Struct, tag="parts", array_like=True):
     parts: list[_ContainerPart]
 
 
-_DataBlock: TypeAlias = _SessionsBlock | _KeysBlock | _PartsBlock
+_DataBlock = _SessionsBlock | _KeysBlock | _PartsBlock
 
 
 def blocks_of(index: Index, image: MachineImage) -> Iterator[bytes]:
@@ -101,7 +97,7 @@ def begins_snapshot(index: Index, read: Callable[[int, int], bytes]) -> bool:
     length = min(int.from_bytes(read(0, _LENGTH_SIZE), "big"), MAX_BLOCK)
     try:
         return msgspec.msgpack.decode(read(_LENGTH_SIZE, length), type=_Head).index == index
-    except (msgspec.DecodeError, UnicodeDecodeError):
+    except msgspec.DecodeError, UnicodeDecodeError:
         return False
 
 
@@ -185,7 +181,7 @@ def _size_of_part(part: _ContainerPart) -> int:
     return len(key) + sum(map(_size_of_pair, elements)) + _ITEM_OVERHEAD * len(elements)
 
 
-def _grouped(items: Iterable[T], size_of: Callable[[T], int]) -> Iterator[list[T]]:
+def _grouped[T](items: Iterable[T], size_of: Callable[[T], int]) -> Iterator[list[T]]:
     group: list[T] = []
     size = 0
     for item in items:

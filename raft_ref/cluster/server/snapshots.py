@@ -7,8 +7,6 @@ that it has discarded, always has a durable file, and the state machine is that 
 applied entries.
 """
 
-from __future__ import annotations
-
 from typing import assert_never
 
 from raft_ref.cluster.server.batch import PendingEffects

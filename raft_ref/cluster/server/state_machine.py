@@ -21,8 +21,6 @@ The *roster* is the replicated record of the members' addresses, which *announce
 fill. It also has the version of the protocol, which decides the rules for numbers in commands.
 """
 
-from __future__ import annotations
-
 from collections import OrderedDict
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field

@@ -5,8 +5,6 @@ computes a `Change`, which `driver` gives to a `Storage`: SQLite in a live serve
 simulation. The *base* of a log is the last entry that a snapshot has replaced.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from typing import Protocol
 

@@ -6,8 +6,6 @@ turns those that have elapsed into events. The caller passes the time, so the sa
 simulation.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from math import inf
 from random import Random

@@ -4,8 +4,6 @@
 simulation are tested by the same tool as other implementations.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 
 import msgspec

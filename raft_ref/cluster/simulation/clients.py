@@ -5,8 +5,6 @@ They record each operation with its times and its reply. After the run, that his
 linearizability.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from random import Random

@@ -5,8 +5,6 @@ meanwhile, it is either durable or lost. The disk also keeps the server's *trace
 steps, which is checked against Raft's rules after the run.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Generator, Sequence
 from dataclasses import dataclass, field
 from random import Random
@@ -24,7 +22,7 @@ class Delay(Awaitable[None]):
 
     seconds: Seconds
 
-    def __await__(self) -> Generator[Delay, None, None]:
+    def __await__(self) -> Generator[Delay]:
         yield self
 
 

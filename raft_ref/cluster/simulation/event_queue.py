@@ -5,8 +5,6 @@ with `EventQueue.after`, and `run_until` jumps from one to the next. Ties keep t
 scheduling, so a seed always gives the same run.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from heapq import heappop, heappush

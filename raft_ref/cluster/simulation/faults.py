@@ -6,8 +6,6 @@ A *storm* is a time in which the network loses, repeats and delays far more mess
 so that the servers must agree again.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from random import Random

@@ -4,8 +4,6 @@ It remembers how much of each file was synced. A simulated power cut damages the
 that a server relies on a snapshot only once it is durable.
 """
 
-from __future__ import annotations
-
 import errno
 from dataclasses import dataclass, field
 from random import Random

@@ -8,8 +8,6 @@ another. The driver's coroutine runs without an event loop. Whenever it awaits a
 disk, the host schedules its continuation.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Coroutine
 from dataclasses import dataclass, field

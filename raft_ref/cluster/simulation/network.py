@@ -5,8 +5,6 @@ vary, which reorders them. `faults` partitions the network through ``cut``, and 
 ``conditions`` for a while.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from random import Random

@@ -4,8 +4,6 @@ It gives its *orders* at random, to test membership changes at moments that a ca
 avoid. `run` creates it if the simulation's scale asks for one.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial

@@ -4,8 +4,6 @@ That is the clients' history, for linearizability; each server's steps, its *tra
 of Raft; and the final states and stores, which must agree.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 

@@ -5,8 +5,6 @@ one event queue and one seeded generator. Faults last for a while, and then the 
 settle. The result is checked elsewhere; see `outcome`.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import dataclass, field, replace
 from random import Random

@@ -4,8 +4,6 @@ Each sends commands to random servers over real sockets, and records every opera
 and its reply, or as unknown. That history is then checked for linearizability.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Callable, Sequence

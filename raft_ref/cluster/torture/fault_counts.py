@@ -5,8 +5,6 @@ A run that passes means little if few faults took effect, so its result includes
 lost, repeated and delayed.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 

@@ -8,8 +8,6 @@ In a *storm*, the network loses and delays many messages. A *supply* is the powe
 disk.
 """
 
-from __future__ import annotations
-
 import asyncio
 import signal
 from collections.abc import Coroutine, Sequence

@@ -8,8 +8,6 @@ delayed. Frames with different delays are reordered. A frame may outlive the con
 came, and the process that sent it. Then it arrives on the next connection.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import socket
@@ -19,7 +17,6 @@ from dataclasses import dataclass, field
 from functools import partial
 from itertools import permutations
 from random import Random
-from typing import TypeAlias
 
 from raft_ref.cluster.io.local_settings import Links
 from raft_ref.cluster.io.loopback import HOST
@@ -30,7 +27,7 @@ from raft_ref.cluster.simulation.network import NORMAL, NetworkConditions
 from raft_ref.cluster.torture.fault_counts import FaultCounts
 from raft_ref.types import NodeId
 
-LinkKey: TypeAlias = tuple[NodeId, NodeId]
+type LinkKey = tuple[NodeId, NodeId]
 """The source and the destination of a link."""
 
 HANDSHAKE_FRAMES = 3
@@ -112,7 +109,7 @@ class ProxyNetwork:
             if said["type"] == "hello":  # not a server that only asks for the founders
                 link = self._links.setdefault(key, link)
             await link.serve(self.targets[destination], hello, reader, writer)
-        except (OSError, asyncio.IncompleteReadError):
+        except OSError, asyncio.IncompleteReadError:
             pass  # one of the two is down
         finally:
             writer.close()

@@ -4,12 +4,9 @@ They are plain values, fixed before the live cluster starts, so a seed repeats t
 injects them. A *frame* is a message between two servers.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from random import Random
-from typing import TypeAlias
 
 from raft_ref.cluster.server.timers import Seconds
 from raft_ref.types import NodeId
@@ -113,7 +110,7 @@ class Transfer:
     target: Target
 
 
-Fault: TypeAlias = (
+Fault = (
     Kill
     | PowerCut
     | GracefulStop
@@ -172,7 +169,7 @@ def _power_cut(chance: Random, servers: Sequence[NodeId]) -> Fault:
     return PowerCut(_target(chance, servers), chance.random() < 0.25, chance.uniform(0.1, 2))
 
 
-_Draw: TypeAlias = Callable[[Random, Sequence[NodeId]], Fault]
+type _Draw = Callable[[Random, Sequence[NodeId]], Fault]
 
 _KINDS_ALONE: tuple[tuple[_Draw, int], ...] = (
     (lambda chance, servers: Kill(_target(chance, servers), chance.uniform(0.1, 2)), 15),

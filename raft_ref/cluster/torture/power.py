@@ -8,8 +8,6 @@ each what a power cut would leave: the content of a file as of its last sync, an
 directory as of the last sync of that. After a kill, the real files are replaced by those.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shutil
@@ -20,7 +18,7 @@ from dataclasses import dataclass, field
 from functools import cache
 from pathlib import Path
 from random import Random
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple
 
 _CALLS = (
     "openat,write,pwrite64,ftruncate,fsync,fdatasync,?mkdir,mkdirat,?unlink,unlinkat,?rename,"
@@ -29,7 +27,7 @@ _CALLS = (
 _LINE = re.compile(r"\d+ +(\w+)\((.*)\) += (\d+)", re.ASCII)
 _TEXT = re.compile(r'"([^"]*)"|\d<([^>]*)>')
 
-DiskImage: TypeAlias = dict[Path, bytes | None]
+type DiskImage = dict[Path, bytes | None]
 """By path below the root of a disk: the content of a file, or None for a directory."""
 
 

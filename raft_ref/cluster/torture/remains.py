@@ -4,8 +4,6 @@ The servers have stopped by then. The checks use this to see that their disks ag
 and with what they have applied.
 """
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from collections.abc import Iterable

@@ -5,8 +5,6 @@ crashes and partitions. An order may therefore fail or go unanswered, and those 
 repeated.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from contextlib import suppress

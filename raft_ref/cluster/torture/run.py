@@ -9,15 +9,12 @@ ended. At the end all faults are repaired, and the cluster must answer all clien
 `SETTLES_WITHIN`.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 from random import Random
-from typing import TypeAlias
 
 from raft_ref.cluster.history import RecordedOperation
 from raft_ref.cluster.io.local_cluster import POLL_TIMEOUT, LocalCluster
@@ -39,7 +36,7 @@ from raft_ref.cluster.torture.network import NetworkFaults, ProxyNetwork
 from raft_ref.cluster.torture.plan import PlannedFault, plan
 from raft_ref.types import Index, Log, NodeId
 
-Infos: TypeAlias = Mapping[NodeId, Mapping[str, str] | None]
+Infos = Mapping[NodeId, Mapping[str, str] | None]
 """By server: the fields of its reply to ``INFO``; None if it does not reply."""
 
 SETTLES_WITHIN: Seconds = 60.0
@@ -108,7 +105,7 @@ class TortureStatus:
     fault_counts: FaultCounts
 
 
-OnStatus: TypeAlias = Callable[[LocalCluster, TortureStatus], None]
+type OnStatus = Callable[[LocalCluster, TortureStatus], None]
 
 
 async def torture(directory: Path, scale: TortureScale, on_status: OnStatus) -> TortureOutcome:

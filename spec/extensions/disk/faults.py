@@ -9,8 +9,6 @@ outstanding writes, and damage takes entries that were durable. The rules on res
 step from the state that is left. The properties judge what the server then does without the rest.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from raft_ref.disk import AsyncDisk

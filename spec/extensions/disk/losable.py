@@ -11,10 +11,8 @@ depends on its term.
 from which the properties and rules check that step.
 """
 
-from __future__ import annotations
-
-from collections.abc import Iterable, Iterator
-from typing import NamedTuple, TypeAlias
+from collections.abc import Hashable, Iterable, Iterator
+from typing import NamedTuple
 
 from raft_ref.events import Apply, Receive, Restart
 from raft_ref.messages import (
@@ -56,9 +54,9 @@ from spec.observation.extensions.disk import (
 )
 from spec.observation.extensions.pulling import LastEntryReply
 from spec.observation.observed_step import ShutDown
-from spec.property_forms import O, Step
+from spec.property_forms import Step
 
-_Vote: TypeAlias = tuple[Term, NodeId | None]
+type _Vote = tuple[Term, NodeId | None]
 
 
 class HeldLog(NamedTuple):
@@ -91,7 +89,7 @@ def has_unreported_disk(state: NodeState) -> bool:
     return isinstance(state, ReportedState) and state.disk is None
 
 
-def losable_after(
+def losable_after[O: Hashable](
     known: Losable | None,
     step: Step[NodeState, ObservedEvent, O],
     sent: Iterable[ObservedEvent],
@@ -121,7 +119,7 @@ def losable_after(
     return None if is_single and losable.logs[0].least >= after.log.last_index else losable
 
 
-def acknowledged_at(
+def acknowledged_at[O: Hashable](
     known: Losable | None, step: Step[NodeState, ObservedEvent, O]
 ) -> Acknowledged | None:
     """Return the state that the crash may leave and that is most like the recovered state. Return

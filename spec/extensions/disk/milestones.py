@@ -4,8 +4,6 @@ anything.
 A search that finds no violation reports a `Milestone` that it has missed; see `spec.milestones`.
 """
 
-from __future__ import annotations
-
 from raft_ref.events import Event, Output, Restart
 from raft_ref.types import NodeState
 from spec.observation.extensions.disk import disk_of

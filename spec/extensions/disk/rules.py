@@ -9,8 +9,6 @@ Each function gets one observed step of one server, and returns how that step br
 docstring, or None; see `spec.rule_forms`.
 """
 
-from __future__ import annotations
-
 from itertools import chain, pairwise
 
 from raft_ref import ApplyTurn, disk, election, role_name

@@ -5,8 +5,6 @@ that no majority answers steps down. Both serve availability, so safety needs no
 Each is a predicate on one step of a server that claims the feature; see `spec.rule_forms`.
 """
 
-from __future__ import annotations
-
 from raft_ref import replication
 from raft_ref.events import QuorumCheck
 from raft_ref.extensions import contact

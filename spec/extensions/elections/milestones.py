@@ -4,8 +4,6 @@ For example, the rules on pre-votes are untested until one is refused. A search 
 violation reports each `Milestone` that it has missed; see `spec.milestones`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 

@@ -5,8 +5,6 @@ They keep a server that was cut off from disrupting the cluster. Safety needs no
 a predicate on one step, which returns how the step breaks it, or None; see `spec.rule_forms`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from raft_ref import node

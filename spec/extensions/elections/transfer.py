@@ -5,8 +5,6 @@ Safety needs none of them. Each is a predicate on one step, which returns how th
 None; see `spec.rule_forms`.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from raft_ref import node

@@ -10,8 +10,6 @@ timeout, and a leader checks its lease timer before it handles a read. No time a
 assumption only orders timers.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from operator import itemgetter
 

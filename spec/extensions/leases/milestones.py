@@ -3,8 +3,6 @@
 A search that finds no violation reports a `Milestone` that it has missed; see `spec.milestones`.
 """
 
-from __future__ import annotations
-
 from raft_ref.events import Event, Output, ReadRequest
 from raft_ref.types import NodeState
 from spec.extensions.elections.milestones import ignores_candidate

@@ -6,8 +6,6 @@ those servers must elect nobody else for a while. Each rule is a predicate on on
 returns how the step breaks it, or None; see `spec.rule_forms`.
 """
 
-from __future__ import annotations
-
 from raft_ref import role_name
 from raft_ref.extensions import leases
 from raft_ref.messages import RequestVote, TimeoutNow

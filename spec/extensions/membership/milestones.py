@@ -5,8 +5,6 @@ Each `Milestone` has a predicate on a step. A search that finds no violation rep
 has missed; see `spec.milestones`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from raft_ref.events import ElectionTimeout, Event, Output, ReadReady, Receive

@@ -8,8 +8,6 @@ Each rule is a function that gets one observed step of one server, and returns h
 the rule in its docstring, or None; see `spec.rule_forms`.
 """
 
-from __future__ import annotations
-
 from raft_ref import election, members, replication, role_name
 from raft_ref.events import Apply, HeartbeatTimeout, Restore
 from raft_ref.extensions import membership, snapshots

@@ -7,8 +7,6 @@ to a *memory* (`spec.property_forms`).
 The rules do not need it. They only assume that a server which has lost its state gets a new id.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Final
 

@@ -10,8 +10,6 @@ ACK-CONFIRMED has `untrue_fetch`, APPEND-TRUTHFUL `untrue_divergence`, and FOLLO
 servers that do everything they allow.
 """
 
-from __future__ import annotations
-
 from raft_ref.types import Log
 from spec.describe import term_text
 from spec.observation.extensions.pulling import FetchDiverged, LastEntryReply

@@ -11,8 +11,6 @@ Each rule is a function that gets one observed step of one server, and returns h
 the rule in its docstring, or None; see `spec.rule_forms`.
 """
 
-from __future__ import annotations
-
 from raft_ref import role_name
 from raft_ref.events import ReadReady
 from raft_ref.extensions import follower_reads, reads

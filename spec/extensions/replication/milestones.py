@@ -3,8 +3,6 @@
 A search that finds no violation reports a `Milestone` that it has missed; see `spec.milestones`.
 """
 
-from __future__ import annotations
-
 from raft_ref.events import Apply, Event, Output, Receive
 from raft_ref.messages import AppendEntriesReply
 from raft_ref.types import NOOP, Leader, NodeState

@@ -4,8 +4,6 @@ A search that finds no violation reports the `Milestone` values that it has miss
 `spec.milestones`.
 """
 
-from __future__ import annotations
-
 from functools import partial
 
 from raft_ref.events import Event, Output, Receive, Send

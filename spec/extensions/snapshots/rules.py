@@ -9,8 +9,6 @@ Each rule is a function that gets one observed step of one server, and returns h
 the rule in its docstring, or None; see `spec.rule_forms`.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from raft_ref import role_name

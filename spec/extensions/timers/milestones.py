@@ -5,8 +5,6 @@ better ones from ever timing out. The event is a `Milestone`, one that checks wa
 (`spec.milestones`), so that the user gets a note on it.
 """
 
-from __future__ import annotations
-
 from raft_ref.events import Receive, ResetElectionTimer, Send
 from raft_ref.messages import RequestVote, RequestVoteReply
 from raft_ref.types import Follower

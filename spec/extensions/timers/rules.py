@@ -5,8 +5,6 @@ and they bind only servers that report their timer. Each is a predicate on one s
 how the step breaks it, or None; `spec.rule_forms` explains the decorator.
 """
 
-from __future__ import annotations
-
 from raft_ref import election, replication
 from raft_ref.events import ElectionTimeout
 from raft_ref.messages import PreVote, RequestVote

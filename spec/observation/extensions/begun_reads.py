@@ -10,8 +10,6 @@ read began. If a quorum does so, no later leader had committed anything by then.
 what the leader has done by the time that the answers arrive. Only deviations read this evidence.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from raft_ref.events import ReadLost, ReadReady, ReadRequest, Receive

@@ -5,8 +5,6 @@ would then never see those entries. So `spec.monitor.checker` splits such a step
 log from here in between. The *base* of a log is the last entry that its snapshot covers.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from raft_ref.events import Apply, Receive

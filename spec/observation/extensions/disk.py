@@ -8,9 +8,7 @@ The classes here add the disk to a server's state: `DiskState` for raft-ref's ow
 and `ReportedState` for another implementation.
 """
 
-from __future__ import annotations
-
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Hashable, Iterable
 from dataclasses import dataclass, field, fields, replace
 from operator import attrgetter
 
@@ -19,7 +17,7 @@ from raft_ref.events import Restart
 from raft_ref.messages import Message
 from raft_ref.types import Follower, Index, Log, Members, NodeState, PersistentState
 from spec.observation.shared_log import differences
-from spec.property_forms import E, O, Step
+from spec.property_forms import Step
 
 
 @dataclass(frozen=True, slots=True)
@@ -121,7 +119,7 @@ def acknowledged_disk(outputs: Iterable[object]) -> AsyncDisk | None:
     return next(map(AsyncDisk, states), None)
 
 
-def disk_at_crash(step: Step[NodeState, E, O]) -> AsyncDisk | None:
+def disk_at_crash[E: Hashable, O: Hashable](step: Step[NodeState, E, O]) -> AsyncDisk | None:
     """The disk from which ``step`` restarts; None if it is no restart, or may lose nothing."""
     if not isinstance(step.event, Restart):
         return None
@@ -178,7 +176,7 @@ def after_crash(state: NodeState, disk: AsyncDisk, kept: Index = 0) -> NodeState
 
 
 @dataclass(frozen=True)
-class Recovery(Step[NodeState, E, O]):
+class Recovery[E: Hashable, O: Hashable](Step[NodeState, E, O]):
     """A restart, as a step from the state that the crash has left."""
 
     crashed: NodeState
@@ -190,7 +188,9 @@ class Recovery(Step[NodeState, E, O]):
         return self.crashed
 
 
-def from_durable_state(step: Step[NodeState, E, O]) -> Step[NodeState, E, O]:
+def from_durable_state[E: Hashable, O: Hashable](
+    step: Step[NodeState, E, O],
+) -> Step[NodeState, E, O]:
     """``step``; if it is a restart, from the state that the crash has left."""
     disk = disk_at_crash(step)
     if disk is None or (left := after_crash(step.before, disk)) is step.before:

@@ -9,8 +9,6 @@ Each function takes the value of one field of `spec.observation.evidence.Evidenc
 value after a step. Its docstring says when the value changes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

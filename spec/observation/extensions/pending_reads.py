@@ -9,12 +9,9 @@ The queue is in the order in which the reads began, and an earlier read has seen
 one has. So the reads that a step changes are adjacent, and bisection finds them among thousands.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from itertools import compress
 from operator import attrgetter
-from typing import TypeVar
 
 from raft_ref.events import ReadReady
 from raft_ref.messages import ReadIndexReply
@@ -68,13 +65,13 @@ class PendingRequest:
     """As a read that began at the first arrival; its id is that of the request."""
 
 
-_Q = TypeVar("_Q", PendingRead, PendingRequest)
-
 FEW = 4
 """Up to this many reads are not worth a bisection."""
 
 
-def with_confirmed(queue: tuple[_Q, ...], below: Round, inherited: Index | None) -> tuple[_Q, ...]:
+def with_confirmed[Q: (PendingRead, PendingRequest)](
+    queue: tuple[Q, ...], below: Round, inherited: Index | None
+) -> tuple[Q, ...]:
     """The queue of a leader that has confirmed the reads with a round ``below`` this."""
 
     def advanced(read: PendingRead) -> PendingRead:
@@ -91,7 +88,9 @@ def with_confirmed(queue: tuple[_Q, ...], below: Round, inherited: Index | None)
     return _mapped(queue, advanced, lambda it: not it.is_confirmed, lambda it: it.round >= below)
 
 
-def begun_anew(queue: tuple[_Q, ...]) -> tuple[_Q, ...]:
+def begun_anew[Q: (PendingRead, PendingRequest)](
+    queue: tuple[Q, ...],
+) -> tuple[Q, ...]:
     """The queue when the term changes."""
     # If the last read is as new, so are all that have not waited at a leader.
     if len(queue) > FEW and (last := _read(queue[-1])).in_next_term() is last:
@@ -104,7 +103,9 @@ def begun_anew(queue: tuple[_Q, ...]) -> tuple[_Q, ...]:
     return _mapped(queue, PendingRead.in_next_term, lambda it: not it.is_confirmed)
 
 
-def given(queue: tuple[_Q, ...], reply: ReadIndexReply) -> tuple[_Q, ...]:
+def given[Q: (PendingRead, PendingRequest)](
+    queue: tuple[Q, ...], reply: ReadIndexReply
+) -> tuple[Q, ...]:
     """The queue once a leader has given an index."""
 
     def is_lower(read: PendingRead) -> bool:
@@ -135,16 +136,16 @@ def _read(item: PendingRead | PendingRequest) -> PendingRead:
     return item.read if isinstance(item, PendingRequest) else item
 
 
-def _mapped(
-    queue: tuple[_Q, ...],
+def _mapped[Q: (PendingRead, PendingRequest)](
+    queue: tuple[Q, ...],
     change: Callable[[PendingRead], PendingRead],
     starts: Callable[[PendingRead], bool],
     ends: Callable[[PendingRead], bool] = lambda _: False,
-) -> tuple[_Q, ...]:
+) -> tuple[Q, ...]:
     """``queue`` with ``change`` made to each read. It affects none before the first of which
     ``starts`` is true, and none from the next of which ``ends`` is."""
 
-    def of_item(item: _Q) -> _Q:
+    def of_item(item: Q) -> Q:
         if isinstance(item, PendingRequest):
             return changed(item, read=change(item.read))
         return change(item)

@@ -10,11 +10,9 @@ conditions that differ are in `spec.extensions.pulling.conditions`.
 `LastEntryReply` lies in between: the leader pushes, but compares the logs as if it were a fetch.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
-from typing import TypeAlias, get_args
+from typing import get_args
 
 from raft_ref.messages import AppendEntries, AppendEntriesReply, InstallSnapshot, Message
 from raft_ref.schema import EXTENSION
@@ -121,10 +119,10 @@ class FetchSnapshotReply(InstallSnapshot):
     __slots__ = ()
 
 
-PullRequest: TypeAlias = Fetch | FetchSnapshot
-PullResponse: TypeAlias = FetchReply | FetchDiverged | FetchRefused | FetchSnapshotReply
+PullRequest = Fetch | FetchSnapshot
+PullResponse = FetchReply | FetchDiverged | FetchRefused | FetchSnapshotReply
 """The responses. Their receiver may drop them, and owes no answer."""
-PullMessage: TypeAlias = PullRequest | PullResponse
+PullMessage = PullRequest | PullResponse
 
 PULL_TYPES: tuple[type[Message], ...] = get_args(PullMessage)
 

@@ -10,8 +10,6 @@ So the monitor notes for each pending read what has happened since it began. A f
 for an index is noted in the same way, as a read that begins when the request first arrives.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import field, replace
 from itertools import compress

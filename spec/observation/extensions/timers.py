@@ -12,8 +12,6 @@ A server may declare a *strict* timer, with the narrower causes that etcd raft h
 follower's request for entries, in a Raft whose followers pull.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import NamedTuple

@@ -14,8 +14,6 @@ commits, sends and applies. `read` begins, confirms and ends reads, and `snapsho
 installs snapshots.
 """
 
-from __future__ import annotations
-
 from spec.proof.actions import election, log, output, read, snapshot
 from spec.proof.actions.action import ProofAction
 

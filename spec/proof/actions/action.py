@@ -6,8 +6,6 @@ that each action preserves each invariant. The constants here, such as `SERVER` 
 for any acting server and any event, and all actions share them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from functools import cached_property

@@ -6,8 +6,6 @@ history for the invariants, such as the leader of each term. The rules on when t
 are added as guards; see `action`.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from spec.proof.actions.action import (

@@ -7,8 +7,6 @@ entries that a snapshot has replaced, and *evidence* is the record of the messag
 received.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from spec.proof import discarded

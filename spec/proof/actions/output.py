@@ -6,8 +6,6 @@ it in terms of the state before, ``PRE``. The message or the commit index is arb
 the rules, which `action` adds as guards, restrict it.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from spec.proof import discarded

@@ -9,8 +9,6 @@ history for the invariants.
 Each action is about one read, ``READ``; a step takes it for every read that it concerns.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 

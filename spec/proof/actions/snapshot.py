@@ -5,8 +5,6 @@ entries as ghosts, so the invariants can still speak of the *whole* log. Each fu
 `ProofAction` (`action`): one step of ``SERVER`` from the cluster's state ``PRE``.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from spec.proof import discarded

@@ -16,8 +16,6 @@ adjacent, or two successors of the same voters. Only two direct changes would no
 of a direct change is of its own term, so both are of one term, and are the same entry.
 """
 
-from __future__ import annotations
-
 from spec.proof.extended.invariants.members import is_orderly_change
 from spec.proof.extended.state import LOG_MEMBERS, PRE, log_members
 from spec.proof.extended.vocabulary import (

@@ -11,8 +11,6 @@ completed, before the server becomes leader, commits, or lets a message leave.
 A crash is no part of a step: a restart is judged from the state that the crash has left.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 from spec.proof import decomposition

@@ -10,8 +10,6 @@ server, and these are no earlier, the two are equal or adjacent. No entry of the
 is needed, since uncommitted voters never count.
 """
 
-from __future__ import annotations
-
 from spec.proof.actions.action import SERVER
 from spec.proof.extended.consequences import (
     OF_POSITIONS,

@@ -8,8 +8,6 @@ It adds to `spec.proof.interpretation`. A value of the sort `Quorum` is any set 
 of the sort `Members` is a configuration.
 """
 
-from __future__ import annotations
-
 from raft_ref.messages import Message
 from raft_ref.types import Index, Members, NodeId, PersistentState
 from spec.extensions.membership.rules import are_adjacent, is_direct_change

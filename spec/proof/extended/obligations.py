@@ -6,8 +6,6 @@ or its disk. From them, `spec.proof.induction` generates the *obligations*, the 
 proof then fails.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 

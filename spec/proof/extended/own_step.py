@@ -6,8 +6,6 @@ the server's members and an idle disk to a step of the basic proof, and `UNCHANG
 which nothing happens at all.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from spec.proof.actions.action import SERVER, step_to

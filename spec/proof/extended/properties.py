@@ -5,8 +5,6 @@ asynchronous disks, a crash may take back what was not durable, so some are not 
 The properties of single states are those of `spec.proof.properties`.
 """
 
-from __future__ import annotations
-
 from spec.proof.extended.actions.action import ExtendedAction
 from spec.proof.extended.state import PRE
 from spec.proof.logic.formulas import And, Equal, Expr, ForAll, Implies

@@ -4,8 +4,6 @@ The extended proof adds asynchronous disks and membership changes to the basic o
 prove`` reports these lists with its result, so that a user knows the limits of "proved".
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Literal

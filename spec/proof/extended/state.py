@@ -10,8 +10,6 @@ And a crash takes back what it loses: votes from `voted`, entries from `matched`
 that still wait from `sent`.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from typing import Annotated
 

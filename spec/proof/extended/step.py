@@ -8,11 +8,9 @@ formulas over it (`guards`), so "whether" in a docstring here means a formula. A
 appended. The *base* of a log is the last entry that a snapshot has replaced.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, fields
-from typing import Any, TypeAlias
+from typing import Any
 
 from spec.proof.extended.vocabulary import (
     HAS_ASYNCHRONOUS_DISKS,
@@ -52,7 +50,7 @@ from spec.proof.vocabulary import (
     last_included_index,
 )
 
-MembersAt: TypeAlias = Callable[[Expr], Expr]
+type MembersAt = Callable[[Expr], Expr]
 """The members that a log defines as of an index; meaningful from its base to its end."""
 
 

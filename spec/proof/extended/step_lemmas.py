@@ -9,8 +9,6 @@ an induction over the steps of one server. It is so when the server is elected, 
 keeps it so. A new server is no leader, and a crash either changes nothing or leaves a follower.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from spec.proof.extended.step import ANY_EXTENDED_STEP

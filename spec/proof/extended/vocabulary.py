@@ -6,8 +6,6 @@ the facts in `COUNTING`, such as that the quorums of two adjacent configurations
 effect. The helpers return formulas (`Expr`), not booleans.
 """
 
-from __future__ import annotations
-
 from spec.proof.logic.formulas import (
     And,
     Equal,

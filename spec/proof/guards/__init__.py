@@ -29,10 +29,7 @@ and acknowledging AppendEntries), `commit`, `apply`, `restart` and `message` (we
 `read` and `snapshot` have the rules of these two extensions.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
-from typing import TypeAlias
 
 from spec.proof.guards import (
     append,
@@ -50,7 +47,7 @@ from spec.proof.guards import (
 from spec.proof.logic.formulas import TRUE, Expr
 from spec.proof.step import SymbolicStep
 
-Guard: TypeAlias = Callable[[SymbolicStep], Expr]
+type Guard = Callable[[SymbolicStep], Expr]
 
 READ_GUARDS: dict[str, Guard] = {
     "READ-LEADER": read.read_leader,

@@ -3,8 +3,6 @@
 This *guard* says that a symbolic step obeys the rule of the same name in `spec.rules.apply`.
 """
 
-from __future__ import annotations
-
 from spec.proof.logic.formulas import And, Expr, If, Implies, Or
 from spec.proof.step import SymbolicStep
 

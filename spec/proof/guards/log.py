@@ -3,8 +3,6 @@
 Each *guard* says that a symbolic step obeys the rule of the same name in `spec.rules.log`.
 """
 
-from __future__ import annotations
-
 from spec.proof.logic.formulas import And, Distinct, Equal, Exists, Expr, ForAll, Implies, Not
 from spec.proof.step import SymbolicStep
 from spec.proof.vocabulary import (

@@ -3,8 +3,6 @@
 This *guard* says that a symbolic step obeys the rule of the same name in `spec.rules.message`.
 """
 
-from __future__ import annotations
-
 from spec.proof.logic.formulas import And, Distinct, Equal, Expr, ForAll, Implies, Not, Or, expr_of
 from spec.proof.step import SymbolicStep
 from spec.proof.vocabulary import (

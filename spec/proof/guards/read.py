@@ -4,8 +4,6 @@ Each *guard* says that a symbolic step obeys the rule of the same name in
 `spec.extensions.reads.rules`.
 """
 
-from __future__ import annotations
-
 from spec.proof.logic.formulas import And, Equal, Expr, If, Implies, Or
 from spec.proof.step import SymbolicStep
 from spec.proof.vocabulary import APPEND_ENTRIES_REPLY, message_round

@@ -3,8 +3,6 @@
 Each *guard* says that a symbolic step obeys the rule of the same name in `spec.rules.restart`.
 """
 
-from __future__ import annotations
-
 from spec.proof.logic.formulas import Expr, Implies
 from spec.proof.step import SymbolicStep
 

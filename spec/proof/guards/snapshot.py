@@ -4,8 +4,6 @@ Each *guard* says that a symbolic step obeys the rule of the same name in
 `spec.extensions.snapshots.rules`.
 """
 
-from __future__ import annotations
-
 from spec.proof.logic.formulas import And, Equal, Expr, Implies, Not, Or
 from spec.proof.step import SymbolicStep
 from spec.proof.vocabulary import INSTALL_SNAPSHOT, LEADER, last_included_index, last_included_term

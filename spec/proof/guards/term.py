@@ -3,8 +3,6 @@
 Each *guard* says that a symbolic step obeys the rule of the same name in `spec.rules.term`.
 """
 
-from __future__ import annotations
-
 from spec.proof.logic.formulas import And, Distinct, Equal, Expr, Implies, Or
 from spec.proof.step import SymbolicStep
 from spec.proof.vocabulary import LEADER, PRE_VOTE, TIMEOUT_NOW, message_term

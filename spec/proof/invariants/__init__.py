@@ -6,8 +6,6 @@
 `consequences` has what follows from them all in one state.
 """
 
-from __future__ import annotations
-
 from spec.proof.invariants import commit, completeness, election, log_matching, read, snapshot
 from spec.proof.invariants.invariant import Invariant, defined_in
 from spec.proof.state import ClusterState

@@ -10,8 +10,6 @@ than its current one; ghost variables record which. A server *knows* the entries
 up to the highest commit index that it has had, or the last snapshot that it has installed.
 """
 
-from __future__ import annotations
-
 from spec.proof.invariants.invariant import invariant
 from spec.proof.logic.formulas import And, Equal, Expr, ForAll, Implies, Or, expr_of
 from spec.proof.state import ClusterState

@@ -11,8 +11,6 @@ server that has gone on to a later term no longer can. A committed entry is choo
 of all later leaders have every choosable entry.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from spec.proof.invariants.invariant import invariant

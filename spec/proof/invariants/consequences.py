@@ -6,8 +6,6 @@ stage of the argument, and from the consequences before it. Later proofs then as
 invariant. An entry is *choosable* if a majority holds it from its leader, or still may.
 """
 
-from __future__ import annotations
-
 from spec.proof.invariants.completeness import Q_STAR, later_leaders_have_entry
 from spec.proof.invariants.invariant import Invariant, invariant
 from spec.proof.logic.formulas import And, Equal, Expr, ForAll, Implies, expr_of

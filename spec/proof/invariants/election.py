@@ -6,8 +6,6 @@ states. Solvers prove that every step preserves them all. The state includes *gh
 which record history, such as every vote that was ever given.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from spec.proof.invariants.invariant import invariant

@@ -4,18 +4,16 @@ The other modules of this package write theirs as functions with the decorator `
 belongs to a *layer* of the argument, which limits the invariants that its proof may assume.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from inspect import getdoc
 from types import ModuleType
-from typing import Any, Generic, Literal, TypeAlias, TypeVar
+from typing import Any, Literal
 
 from spec.proof.logic.formulas import Expr
 from spec.proof.state import ClusterState
 
-Layer: TypeAlias = Literal["election", "log matching", "completeness", "commit", "read"]
+Layer = Literal["election", "log matching", "completeness", "commit", "read"]
 """The part of the paper's safety argument that an invariant carries.
 
 - *election*: Election Safety (§5.2): a server votes once in a term, and two majorities intersect.
@@ -28,24 +26,23 @@ Invariants on messages belong to the layer of what the messages state.
 """
 
 
-State_contra = TypeVar("State_contra", bound=ClusterState, contravariant=True)
-
-
 @dataclass(frozen=True)
-class Invariant(Generic[State_contra]):
+class Invariant[State: ClusterState]:
     """A formula that holds in every reachable state. One on `ClusterState` applies to the state of
     the extended proof, too."""
 
     name: str
     layer: Layer
     statement: str
-    formula: Callable[[State_contra], Expr]
+    formula: Callable[[State], Expr]
 
 
-def invariant(layer: Layer) -> Callable[[Callable[[State_contra], Expr]], Invariant[State_contra]]:
+def invariant[State: ClusterState](
+    layer: Layer,
+) -> Callable[[Callable[[State], Expr]], Invariant[State]]:
     """A decorator that makes an invariant of a formula: its docstring becomes the statement."""
 
-    def make(formula: Callable[[State_contra], Expr]) -> Invariant[State_contra]:
+    def make(formula: Callable[[State], Expr]) -> Invariant[State]:
         name = formula.__name__.replace("_", "-")
         return Invariant(name, layer, " ".join((getdoc(formula) or "").split()), formula)
 

@@ -8,8 +8,6 @@ The paper argues by induction on AppendEntries. Here, the induction is in one in
 of its entries, every log equals the log of the leader of that entry's term.
 """
 
-from __future__ import annotations
-
 from spec.proof.invariants.invariant import invariant
 from spec.proof.logic.formulas import And, Equal, Expr, ForAll, Implies, Or, expr_of
 from spec.proof.state import ClusterState

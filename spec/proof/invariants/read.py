@@ -10,8 +10,6 @@ in term T shares a server with it, which answered a round of T after the read be
 T. If U is T, the leader had committed the index itself; otherwise it has inherited the entry.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from spec.proof.invariants.invariant import invariant

@@ -8,8 +8,6 @@ has replaced. These connect them to the *base*, the index and term of the last s
 all that a real server keeps.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from spec.proof.invariants.invariant import invariant

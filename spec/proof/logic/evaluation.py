@@ -8,16 +8,13 @@ domains, and an *interpretation* gives each symbol its value.
 Python does.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from functools import lru_cache
 from types import CodeType
-from typing import TypeAlias
 
 from spec.proof.logic.formulas import Expr, Sort, is_number
 
-Interpretation: TypeAlias = Mapping[str, object]
+Interpretation = Mapping[str, object]
 """The value of each constant, and a Python function for each function symbol, by name."""
 
 _INFIX = {"and": " and ", "or": " or ", "=": " == ", "<=": " <= ", "<": " < ", "+": " + "}

@@ -8,15 +8,13 @@ The connectives simplify as they build: constants are folded. So a guard that do
 action becomes `TRUE`, and adds neither a hypothesis nor an obligation.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from functools import partial
 from itertools import count, filterfalse
-from typing import Literal, TypeAlias
+from typing import Literal
 
-Sort: TypeAlias = Literal["Bool", "Int", "Node", "Quorum", "Entry", "Message", "Members"]
+Sort = Literal["Bool", "Int", "Node", "Quorum", "Entry", "Message", "Members"]
 """Terms and indexes of Raft are integers. Only `spec.proof.extended` has `Members`."""
 
 UNINTERPRETED: tuple[Sort, ...] = ("Node", "Quorum", "Entry", "Message")

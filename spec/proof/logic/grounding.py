@@ -5,8 +5,6 @@ counterexample to a quantified formula, but easily to a grounded one. `spec.proo
 uses that to show why a proof fails.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from itertools import product
 

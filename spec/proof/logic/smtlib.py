@@ -4,8 +4,6 @@ Bound variables are numbered in order of appearance, so that equal questions yie
 whether a solver finds a proof may depend on names.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field

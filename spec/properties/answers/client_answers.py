@@ -5,8 +5,6 @@ property, and gives it the interface that checks call (`spec.property_forms.Hist
 `history.WriteHistory` remembers the requests, answers and commits of the run, and compares them.
 """
 
-from __future__ import annotations
-
 from raft_ref.events import (
     Appended,
     Apply,

@@ -12,8 +12,6 @@ An answer counts as wrong only if no way of matching answers, requests and entri
 - With an asynchronous disk, an acceptance is observed before the entry is durable.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from typing import NamedTuple

@@ -5,8 +5,6 @@ For example, "your command is entry 5 of term 2" is broken if another command is
 5 of term 2. `history` keeps these answers, and compares each commit with them.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from raft_ref.types import Entry, Members, NodeId

@@ -4,21 +4,16 @@ The properties on clients' writes remember every write of a run. Runs are copied
 each version of that history must stay valid, and copying a dict in each step would be too slow.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable
-from typing import Any, Generic, TypeAlias, TypeVar
-
-K = TypeVar("K", bound=Hashable)
-V = TypeVar("V")
+from typing import Any
 
 _BITS = 5
 _HASH_BITS = 64
 _WIDTH = 1 << _BITS
-_TrieNode: TypeAlias = "dict[Any, Any] | list[_TrieNode]"
+type _TrieNode = dict[Any, Any] | list[_TrieNode]
 
 
-class SharedMap(Generic[K, V]):
+class SharedMap[K: Hashable, V]:
     """A change copies one small node on each level; three levels hold 30,000 keys.
 
     >>> first = SharedMap().put("a", 1)

@@ -8,8 +8,6 @@ The log orders the writes, so no search for a linearization is needed. A read mu
 at some position from the last one that a client had seen when the read began.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from raft_ref.events import ClientRequest, ReadRequest, Receive, Restart

@@ -6,8 +6,6 @@ The classes here wrap that one comparison as three properties. Each has the name
 property that it stands for, so that reports and accepted findings name a bug the same way.
 """
 
-from __future__ import annotations
-
 from functools import cache
 
 from raft_ref.events import Event, Output

@@ -8,12 +8,10 @@ network repeats it. A state machine may ignore such a *repetition*, and must do 
 "exactly once".
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from operator import attrgetter
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from raft_ref.types import Command, Index
 
@@ -32,7 +30,7 @@ class CommittedWrite(NamedTuple):
     """Whether an earlier entry has had the same effect."""
 
 
-Writes: TypeAlias = Sequence[CommittedWrite]
+type Writes = Sequence[CommittedWrite]
 
 
 def position_at(writes: Writes, index: Index) -> int:

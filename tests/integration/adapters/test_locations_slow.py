@@ -1,7 +1,5 @@
 """A bug in a user's own Go, Rust or Java is located, and the coverage is given."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 from typing import NamedTuple

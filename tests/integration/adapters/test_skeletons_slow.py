@@ -3,8 +3,6 @@
 ``.ci/slow adapters`` installs the toolchains. A missing one is a failure.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import shlex

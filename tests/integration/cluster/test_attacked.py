@@ -1,7 +1,5 @@
 """Attacks on a live cluster, by strangers and by a member, and dangerous mistakes."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import resource

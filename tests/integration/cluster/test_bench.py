@@ -1,7 +1,5 @@
 """``raft-ref bench cluster`` measures everything. The tests do not depend on the speed."""
 
-from __future__ import annotations
-
 import pytest
 
 from model_check.cli.main import run

@@ -1,7 +1,5 @@
 """The large cases of `tests.integration.cluster.test_bench`."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from typing import Any

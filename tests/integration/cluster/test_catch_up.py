@@ -1,7 +1,5 @@
 """A server that was down catches up with few rejections and without an election."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from model_check.bench.catch_up import Backlog, catch_up

@@ -1,7 +1,5 @@
 """The commands of ``raft-ref cluster``: their output and their exit codes."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 import sys

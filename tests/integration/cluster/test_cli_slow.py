@@ -1,7 +1,5 @@
 """The large cases of `tests.integration.cluster.test_cli`."""
 
-from __future__ import annotations
-
 import re
 import signal
 import subprocess

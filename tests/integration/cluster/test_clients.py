@@ -1,7 +1,5 @@
 """Connections of clients: their limits, and that none of them affects the others."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 from collections.abc import AsyncIterator, Awaitable, Callable

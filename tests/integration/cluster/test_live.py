@@ -1,7 +1,5 @@
 """A live cluster: processes, stock clients, and a leader that is killed."""
 
-from __future__ import annotations
-
 import json
 import shlex
 import shutil

@@ -1,7 +1,5 @@
 """The HTTP server for Prometheus, also with clients that misbehave."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import time

@@ -1,7 +1,5 @@
 """``raft-ref cluster torture``: its plan, its proxies, and its checks."""
 
-from __future__ import annotations
-
 import asyncio
 import subprocess
 import sys
@@ -77,7 +75,7 @@ async def _through_a_link(
         try:
             while True:
                 arrived.append(await read_frame(reader))
-        except (asyncio.IncompleteReadError, OSError):
+        except asyncio.IncompleteReadError, OSError:
             writer.close()
 
     link = ProxyNetwork(faults)

@@ -1,7 +1,5 @@
 """The large cases of `tests.integration.cluster.test_torture`."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

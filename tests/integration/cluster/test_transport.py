@@ -1,7 +1,5 @@
 """Connections between servers: reconnecting, authentication, priorities, limits."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 from collections.abc import AsyncIterator, Awaitable, Callable

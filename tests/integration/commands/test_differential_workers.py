@@ -1,7 +1,5 @@
 """The processes of differential testing end together, at a disagreement or at Ctrl-C."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 

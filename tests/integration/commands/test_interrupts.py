@@ -1,7 +1,5 @@
 """Ctrl-C in a process of its own: on a terminal, and while the compiler is imported."""
 
-from __future__ import annotations
-
 import json
 import os
 import pty

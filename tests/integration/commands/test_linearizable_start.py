@@ -1,7 +1,5 @@
 """``raft-ref linearizable`` starts fast, since it imports only what it needs."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 

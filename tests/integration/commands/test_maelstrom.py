@@ -1,7 +1,5 @@
 """``raft-ref maelstrom`` with processes, in real time."""
 
-from __future__ import annotations
-
 import os
 import sys
 

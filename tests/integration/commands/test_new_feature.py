@@ -3,8 +3,6 @@
 `EDITS` are the steps that the docstring of `raft_ref.features` gives for adding an extension.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

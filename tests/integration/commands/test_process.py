@@ -1,7 +1,5 @@
 """``raft-ref`` as a process: an output that cannot be written, and what it imports."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """The variant of the guide "Change the protocol" gets the answers that the guide shows."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 

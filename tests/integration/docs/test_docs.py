@@ -6,8 +6,6 @@ line out. The exit code must be that of the verdict which the page shows, and 0 
 Commands that take over 20 seconds are in `.ci/slow docs`.
 """
 
-from __future__ import annotations
-
 import contextlib
 import doctest
 import io

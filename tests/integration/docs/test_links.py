@@ -1,7 +1,5 @@
 """Links between pages, and paths that pages name, lead to something, also in a repository view."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

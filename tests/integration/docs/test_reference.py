@@ -1,7 +1,5 @@
 """The reference pages list what there is: every command, option and extra."""
 
-from __future__ import annotations
-
 import re
 import shlex
 import tomllib

@@ -1,7 +1,5 @@
 """The picture of the state graph is that of its page."""
 
-from __future__ import annotations
-
 from tests.regenerate.state_graph import PICTURE, picture
 
 

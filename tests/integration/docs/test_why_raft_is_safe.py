@@ -1,7 +1,5 @@
 """The page "Why Raft is safe" names real invariants and runs, and the tutorials have one order."""
 
-from __future__ import annotations
-
 import inspect
 import re
 from pathlib import Path

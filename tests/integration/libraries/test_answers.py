@@ -1,7 +1,5 @@
 """The default answers on runs of the libraries show the steps that lead to the consequence."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

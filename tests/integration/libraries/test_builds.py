@@ -1,7 +1,5 @@
 """Builds with Go and Cargo, and the lint of the shipped adapters."""
 
-from __future__ import annotations
-
 import sys
 
 import pytest

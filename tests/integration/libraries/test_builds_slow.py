@@ -1,7 +1,5 @@
 """The slower builds, and the plain command on each library."""
 
-from __future__ import annotations
-
 import json
 import re
 

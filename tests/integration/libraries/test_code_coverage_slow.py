@@ -1,7 +1,5 @@
 """``--coverage`` writes a file of the language's format, whose sums the report has."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

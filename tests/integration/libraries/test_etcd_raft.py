@@ -1,7 +1,5 @@
 """The shipped adapter for etcd raft, and the bugs that it shows."""
 
-from __future__ import annotations
-
 import re
 from contextlib import closing
 

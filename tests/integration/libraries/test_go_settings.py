@@ -1,7 +1,5 @@
 """Settings that ``go env -w`` has stored for other projects do not reach a build."""
 
-from __future__ import annotations
-
 import subprocess
 from pathlib import Path
 

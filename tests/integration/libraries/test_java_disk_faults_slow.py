@@ -1,7 +1,5 @@
 """The errors of the disks in the adapters of KRaft and MicroRaft."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

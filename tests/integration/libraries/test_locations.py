@@ -1,7 +1,5 @@
 """Real builds name the places of their findings, and count the code of killed processes."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

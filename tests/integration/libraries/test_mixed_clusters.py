@@ -1,7 +1,5 @@
 """The behaviour that etcd raft and raft-rs share, and that the core lacks."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support.libraries import LIBRARIES, answers_of, run_on

@@ -3,8 +3,6 @@
 One build has all faults, and an environment variable chooses one.
 """
 
-from __future__ import annotations
-
 import re
 import tomllib
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The shipped adapter of openraft, and the bugs that it shows."""
 
-from __future__ import annotations
-
 import subprocess
 from pathlib import Path
 

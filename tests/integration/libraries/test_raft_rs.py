@@ -1,7 +1,5 @@
 """The shipped adapter for raft-rs, and the bugs that it shows."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

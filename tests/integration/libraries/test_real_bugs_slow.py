@@ -3,8 +3,6 @@
 The test is the release's own, or is in ``tests/libraries/FOLDER/history``.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack

@@ -1,7 +1,5 @@
 """The explorer's recordings of findings are runs of the shipped adapters."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """One wheel and one git repository of this source tree, as users get them."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 

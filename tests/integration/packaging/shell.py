@@ -1,7 +1,5 @@
 """Run commands as a user does: without the variables of this pytest, and outside the clone."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

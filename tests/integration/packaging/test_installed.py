@@ -1,7 +1,5 @@
 """raft-ref works as the documentation says to install it, where the clone is not."""
 
-from __future__ import annotations
-
 import json
 import os
 import shlex

@@ -1,7 +1,5 @@
 """On Windows a command works, or refuses in one line. Windows is simulated: see `windows/`."""
 
-from __future__ import annotations
-
 import json
 import re
 import sys

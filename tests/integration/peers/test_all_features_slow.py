@@ -1,7 +1,5 @@
 """Each real implementation as the plain command sees it: with all its features."""
 
-from __future__ import annotations
-
 import pytest
 
 from model_check.stepped.protocol.cluster import Adapter

@@ -1,21 +1,18 @@
 """Traces of OVSDB, a database with its own Raft; see ``tests/peers/ovsdb``."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import subprocess
 import sys
 from collections.abc import Callable
 from functools import cache
-from typing import TypeAlias
 
 import pytest
 
 from tests.support.paths import PEERS
 from tests.support.trace_lines import Json, changed, verdict_on
 
-Record: TypeAlias = Callable[..., list[bytes]]
+Record = Callable[..., list[bytes]]
 
 
 @pytest.fixture(scope="module")

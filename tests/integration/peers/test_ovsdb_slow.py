@@ -1,7 +1,5 @@
 """The large cases of `tests.integration.peers.test_ovsdb`."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.integration.peers.test_ovsdb import Record, record

@@ -3,8 +3,6 @@
 Each is installed and built once. If that is not possible, its tests are skipped with the reason.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from model_check.cli import main

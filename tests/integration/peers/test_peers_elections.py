@@ -1,7 +1,5 @@
 """Pre-vote, stickiness, check-quorum, transfer and forwarding in real implementations."""
 
-from __future__ import annotations
-
 import pytest
 
 from model_check.raft.bounds import Bounds

@@ -1,7 +1,5 @@
 """Membership changes in etcd: played, explored and traced."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Iterator
 from contextlib import closing

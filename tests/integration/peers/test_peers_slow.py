@@ -1,7 +1,5 @@
 """The large cases of `tests.integration.peers.test_peers`."""
 
-from __future__ import annotations
-
 import pytest
 
 from model_check.explorer.recordings import finding_files

@@ -1,7 +1,5 @@
 """Snapshots and reads in real implementations."""
 
-from __future__ import annotations
-
 import pytest
 
 from model_check.raft.bounds import Bounds

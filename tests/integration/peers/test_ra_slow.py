@@ -1,7 +1,5 @@
 """RabbitMQ's ra behind its adapter. ``.ci/slow adapters`` installs what it needs."""
 
-from __future__ import annotations
-
 import json
 import shlex
 import subprocess

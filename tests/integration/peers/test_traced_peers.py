@@ -3,8 +3,6 @@
 Each is built once. If that is not possible, its tests are skipped with the reason.
 """
 
-from __future__ import annotations
-
 import subprocess
 from collections import Counter, defaultdict
 from collections.abc import Callable

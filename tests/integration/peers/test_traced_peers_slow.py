@@ -1,7 +1,5 @@
 """The large cases of `tests.integration.peers.test_traced_peers`."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.integration.peers.test_traced_peers import (

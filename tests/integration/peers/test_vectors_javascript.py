@@ -1,7 +1,5 @@
 """The example runner in JavaScript, on the small Raft beside it and on broken variants."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 from collections.abc import Iterator

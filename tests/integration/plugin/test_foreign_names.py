@@ -1,7 +1,5 @@
 """Installed beside a project that has packages of the same names as ours."""
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

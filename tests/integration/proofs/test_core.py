@@ -1,8 +1,6 @@
 """The core obeys the rules of Figure 2, so that an unsafe change of it fails here; and the prover
 tells bugs from rewrites."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import dataclass, replace
 

@@ -1,7 +1,5 @@
 """``--engine ray`` changes no result, and leaves no process behind."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -1,7 +1,5 @@
 """The large cases of `tests.integration.ray.test_ray_commands`."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

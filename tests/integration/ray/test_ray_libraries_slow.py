@@ -1,7 +1,5 @@
 """``conform --library --against`` on actors that have another cache of builds than the driver."""
 
-from __future__ import annotations
-
 import os
 from dataclasses import replace
 

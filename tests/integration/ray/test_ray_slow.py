@@ -1,7 +1,5 @@
 """Actors find what threads find, on one node and on three, even if one of them is lost."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterator
 from dataclasses import replace

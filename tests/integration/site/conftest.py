@@ -1,7 +1,5 @@
 """A browser, and a page in it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

@@ -1,7 +1,5 @@
 """``raft-ref explore`` as a reader uses it, in a browser."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

@@ -1,7 +1,5 @@
 """The page of ``raft-ref conform --html``: its contents, and that it needs no other files."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from tests.stepped.test_conform_page import Judgement, explored

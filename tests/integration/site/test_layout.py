@@ -1,7 +1,5 @@
 """The explorer and the report of a finding lead with the picture, in a browser."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from itertools import product
 

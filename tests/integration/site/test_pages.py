@@ -1,7 +1,5 @@
 """The study site: pages that say what was found, and that a browser shows without network."""
 
-from __future__ import annotations
-
 import re
 from itertools import pairwise, product
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The site, built by its command, in a browser without network."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

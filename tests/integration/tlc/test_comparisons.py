@@ -1,7 +1,5 @@
 """Each comparison agrees on fixed cases, and finds and shrinks a fault on one of its sides."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.differential import tlc

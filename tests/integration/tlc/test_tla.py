@@ -1,7 +1,5 @@
 """TLC explores `spec/tla/raft.tla`, and finds as many states as our explorers do."""
 
-from __future__ import annotations
-
 import pytest
 
 from model_check.bench.tlc import TlcMissing, run_tlc

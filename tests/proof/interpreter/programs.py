@@ -4,8 +4,6 @@ Each has random classes, and a function ``main(n, xs, ids)``. Sets and dicts are
 sorted order, since the interpreter leaves their order open.
 """
 
-from __future__ import annotations
-
 import re
 from textwrap import indent
 

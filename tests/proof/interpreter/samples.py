@@ -348,7 +348,7 @@ def a_collection_takes_the_elements_of_a_generator(n, xs, ids):
 def a_position_may_be_too_large_to_insert(n, xs, ids):
     try:
         return [].insert(n << 62, 0)
-    except (KeyError, ArithmeticError):
+    except KeyError, ArithmeticError:
         return 1
 
 
@@ -510,7 +510,7 @@ def exceptions_are_caught(n, xs, ids):
         xs[n]
     except LookupError:
         return "index", stage
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         stage += 10
     else:
         assert n != 1, "one"
@@ -692,9 +692,12 @@ def hides_a_generator(n, xs, ids):
     return (lambda: None if n else (yield))()  # here
 
 
-@outside("not defined")
+@within
 def annotates_with_an_unknown_name(n, xs, ids):
-    def inner(x: Unknown): ...  # noqa: F821 # here
+    def inner[T](x: Unknown | T):  # noqa: F821
+        return x
+
+    return inner(n)
 
 
 @outside("may be unset")

@@ -1,7 +1,5 @@
 """The interpreter against Python, on functions that use each construct of its subset."""
 
-from __future__ import annotations
-
 import linecache
 import runpy
 from itertools import product

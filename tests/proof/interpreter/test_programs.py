@@ -1,7 +1,5 @@
 """The interpreter against Python, on generated programs."""
 
-from __future__ import annotations
-
 import runpy
 import sys
 import tempfile
@@ -41,7 +39,7 @@ def outcomes(source):
         (path := Path(folder, "generated.py")).write_text(source, "utf-8")
         try:
             main = runpy.run_path(str(path))["main"]
-        except (SyntaxError, TypeError):  # such as a pattern that binds a name twice
+        except SyntaxError, TypeError:  # such as a pattern that binds a name twice
             return Counter()
         machine, end = interpreted(main)
     return Counter(outcome(main, machine, end, inputs) for inputs in INPUTS[::3])

@@ -1,7 +1,5 @@
 """Terms are simplified as they are built, and as variables are replaced. That changes no value."""
 
-from __future__ import annotations
-
 import random
 
 import pytest

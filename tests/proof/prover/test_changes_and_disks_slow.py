@@ -1,7 +1,5 @@
 """The large cases of `tests.proof.test_proof_changes`."""
 
-from __future__ import annotations
-
 import pytest
 
 from model_check.proof.core.goals import CoreGoal

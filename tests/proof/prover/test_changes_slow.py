@@ -5,9 +5,6 @@ model-labelled as unsafe or harmless. ``first`` is the verdict of that first run
 the present one. Each is proved with the features that it names.
 """
 
-from __future__ import annotations
-
-import sys
 import tomllib
 from pathlib import Path
 
@@ -35,8 +32,6 @@ CHANGES = {
 @pytest.mark.parametrize("name", CHANGES)
 def test_a_change_has_its_verdict(name, tmp_path, capsys):
     change, path = CHANGES[name], tmp_path / "mine.py"
-    if (version := change.get("refused_from_python")) and sys.version_info >= tuple(version):
-        change = change | {"verdict": "refused"}
     path.write_text(IMPORTS + change["source"], "utf-8")
     function, verdict = change["function"], change["verdict"]
     features = [word for each in change.get("features", ()) for word in ("--feature", each)]

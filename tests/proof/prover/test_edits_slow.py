@@ -4,8 +4,6 @@ They are model-labelled as unsafe or harmless, and are not held out. Each is pro
 features that it names.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

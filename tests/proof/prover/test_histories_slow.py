@@ -3,8 +3,6 @@
 Each keeps a value beyond the term to which it belongs. They are model-labelled as unsafe.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from model_check.proof.core.prove import prove_core

@@ -1,7 +1,5 @@
 """The prover on the mechanical mutants of the core that are known to break a rule of safety."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """The large cases of `tests.integration.proofs.test_core`."""
 
-from __future__ import annotations
-
 import pytest
 
 from model_check.cli.main import run

@@ -10,8 +10,6 @@ An *outcome* is the result together with the arguments after the call, or the cl
 This module needs a process in which `rewrite_imports` was called before it was imported.
 """
 
-from __future__ import annotations
-
 import copy
 import inspect
 import sys

@@ -3,8 +3,6 @@
 Import this after `rewrite_imports`, since it imports the classes of the records.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import product
 from typing import Any, NamedTuple

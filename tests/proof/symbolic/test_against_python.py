@@ -3,8 +3,6 @@
 `rewrite_imports` changes a process for good, so the functions run in a process of their own.
 """
 
-from __future__ import annotations
-
 import importlib
 import inspect
 import linecache

@@ -1,7 +1,5 @@
 """Merged and concatenated descriptions stand for the values that Python would have."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

@@ -4,8 +4,6 @@ Each formula is about a short list of small numbers, and comes with its meaning 
 all lists can be tried.
 """
 
-from __future__ import annotations
-
 import operator
 from itertools import product
 
@@ -40,7 +38,7 @@ def all_elements(relation, number):
 def all_pairs(relation, distance):
     related = relation(ELEMENT(POSITION), ELEMENT(POSITION + distance))
     formula = always(within(POSITION, LENGTH - distance).implies(related))
-    return formula, lambda values: all(map(relation, values, values[distance:]))
+    return formula, lambda values: all(map(relation, values, values[distance:], strict=False))
 
 
 def length(relation, number):

@@ -1,7 +1,5 @@
 """`read_first` names every variable that Python really reads before it assigns it."""
 
-from __future__ import annotations
-
 import ast
 import textwrap
 from contextlib import suppress
@@ -70,7 +68,6 @@ def run(source, answers):
         "suppress": suppress,
     }
     variables = Variables()
-    # In Python 3.11, a comprehension reads its variables from the globals.
     with suppress(KeyError, NameError, Endless):
         exec(source, functions, variables)  # noqa: S102
     return variables

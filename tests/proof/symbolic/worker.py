@@ -4,8 +4,6 @@ That process imports this module after it has begun to rewrite. So the classes o
 `differential` imports, are rewritten too.
 """
 
-from __future__ import annotations
-
 import importlib
 
 from model_check.proof.symbolic.descriptions import with_terms

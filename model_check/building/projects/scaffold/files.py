@@ -4,8 +4,6 @@ The other modules of this package collect them in a `Scaffold`, with the command
 them. It then writes all or none.
 """
 
-from __future__ import annotations
-
 import json
 import os
 from contextlib import ExitStack

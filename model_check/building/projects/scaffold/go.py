@@ -8,8 +8,6 @@ points to the user's modules and to the kit by ``replace``, and repeats the user
 `complete_skeleton` finishes an adapter that does not use the kit.
 """
 
-from __future__ import annotations
-
 import re
 import shlex
 from collections.abc import Iterator

@@ -5,8 +5,6 @@ sources a module for that. Its path has to be the one by which their packages al
 other.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Iterator

@@ -5,8 +5,6 @@ user's Raft, and the directory of the *project file* ``raft-ref.toml``, which sa
 start it.
 """
 
-from __future__ import annotations
-
 import os
 from dataclasses import dataclass
 from pathlib import Path

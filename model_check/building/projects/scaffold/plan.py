@@ -7,8 +7,6 @@ An *adapter* is the program through which the checker drives that Raft. A *skele
 without a kit, which speaks the protocol by itself.
 """
 
-from __future__ import annotations
-
 import os
 import shlex
 from collections.abc import Callable

@@ -10,11 +10,9 @@ on the *kit*, raft-ref's crate for adapters. The user's ``[patch]`` tables and `
 copied, so that the library builds as it does in the user's workspace.
 """
 
-from __future__ import annotations
-
 import shlex
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 import msgspec
 
@@ -48,9 +46,6 @@ class _Manifest(msgspec.Struct):
 
 class _Configuration(msgspec.Struct):
     source: dict[str, dict[str, Any]] = {}
-
-
-_T = TypeVar("_T", _Manifest, _Configuration)
 
 
 def on_kit(layout: Layout) -> Scaffold:
@@ -123,7 +118,7 @@ def _read(directory: Path) -> _Manifest:
     return _decoded(directory / "Cargo.toml", _Manifest)
 
 
-def _decoded(file: Path, kind: type[_T]) -> _T:
+def _decoded[T: (_Manifest, _Configuration)](file: Path, kind: type[T]) -> T:
     path = Path(relative(file))
     try:
         return msgspec.convert(read_toml(path), kind)

@@ -5,8 +5,6 @@ a Raft written as a pure step function in Python. Both are added to a `Scaffold`
 that the command then writes.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import shlex

@@ -10,8 +10,6 @@ standard library.
 They only speed up a search and rank lines. A finding is always confirmed without them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Literal

@@ -14,9 +14,6 @@ The last two run in a fork of the process. Changed code must not harm anything, 
 soon as it opens a file for writing, or uses the file system, the network or processes otherwise.
 """
 
-from __future__ import annotations
-import __future__
-
 import gc
 import json
 import os
@@ -148,12 +145,19 @@ def _compiled(source: str, original: CodeType) -> CodeType:
     *owners, _ = original.co_qualname.split(".")
     for owner in reversed(owners):
         source = f"class {owner}:\n" + "".join(f" {line}" for line in source.splitlines(True))
-    code: CodeType = compile(
-        source, original.co_filename, "exec", __future__.annotations.compiler_flag
-    )
+    code: CodeType = compile(source, original.co_filename, "exec")
     for name in (*owners, original.co_name):
-        code = next(it for it in code.co_consts if getattr(it, "co_name", None) == name)
+        code = next(_inner_codes(code, name))
     return code
+
+
+def _inner_codes(code: CodeType, name: str) -> Iterator[CodeType]:
+    """Yield the definitions of ``name`` in ``code``. A generic one has a scope around it."""
+    for each in code.co_consts:
+        if getattr(each, "co_name", None) == name:
+            yield each
+        elif getattr(each, "co_name", None) == f"<generic parameters of {name}>":
+            yield from _inner_codes(each, name)
 
 
 def _stop_at_effect(event: str, arguments: tuple[Any, ...]) -> None:

@@ -5,8 +5,6 @@ pickled server, filed under a hash of its *history*: all its events since the la
 starts from the last checkpoint on its way. A server that cannot be pickled takes all events.
 """
 
-from __future__ import annotations
-
 import pickle
 from contextlib import suppress
 from itertools import accumulate

@@ -4,8 +4,6 @@ Each kind of search has a module that puts its work into a `summary`: the defaul
 `explore` and `replay`. `stepped_answer` joins that with the causes and with the `caveats` on rules.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 

@@ -6,8 +6,6 @@ through which the checker steps their Raft, may hide a field that a rule needs, 
 unknown kinds. A hint then says what it could report.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from model_check.conform.stepped import SteppedOutcome, SteppedWork, blamed_steps

@@ -6,8 +6,6 @@ rule counts only once a run of the whole cluster leads to it. Until then the rul
 *unresolved* if the search for that run was stopped.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from model_check.conform.answer.stepped.summary import (

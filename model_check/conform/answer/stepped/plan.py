@@ -8,8 +8,6 @@ Most words are those of `model_check.plan.answer`, which ``raft-ref check`` has 
 adds what the adapter or the network has kept the plan from testing.
 """
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Iterator
 

@@ -5,8 +5,6 @@ answer that says what was done. An action is skipped if the implementation has s
 message or lacks the event. So the summary also says how much of the runs was really played.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from model_check.conform.answer.stepped.summary import (

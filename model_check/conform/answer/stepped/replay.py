@@ -4,8 +4,6 @@ The run is either an exact schedule in JSON (`replay_summary`), or a text whose 
 expectations (`schedule_summary`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

@@ -5,8 +5,6 @@ The default check, ``play``, ``explore`` and ``replay`` each have a module here 
 the rows and notes that several of those modules need.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 

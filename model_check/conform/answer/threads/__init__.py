@@ -5,8 +5,6 @@ that run, with some of the lines that the servers have `printed`. `scope` says w
 judged and left out. `self_test` has the answer of ``raft-ref adapter test``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

@@ -6,8 +6,6 @@ for only a few such lines. So this module picks rare warnings and errors. Lines 
 they differ only in numbers. The ``usual_output`` is that of a run without a finding.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Iterable, Sequence

@@ -6,8 +6,6 @@ glue code, shows what it needs. So a pass must say which have applied, and which
 `model_check.world.judges.scope.CheckScope` has the counts.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from model_check.conform.answer.left_out import disk_phrases

@@ -3,8 +3,6 @@
 The test is about the adapter, so a finding makes it inconclusive, and does not fail it.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from model_check.conform.threads import ThreadedOutcome

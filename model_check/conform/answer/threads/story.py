@@ -6,8 +6,6 @@ shipped library's own *harness* has only the record that proves the finding. Eac
 weight, by which the short answer chooses the steps that it has room for.
 """
 
-from __future__ import annotations
-
 import re
 from bisect import bisect_left
 from collections.abc import Collection, Iterator, Sequence

@@ -5,14 +5,12 @@ also campaign against a leader that is alive, leaders lose their quorum, time ou
 clients ask followers.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from model_check.simulator.chooser import ChosenMoves
 from model_check.simulator.choosers.phases.partitions import PartitionChooser
 from model_check.simulator.run import NEW_COMMAND
-from model_check.simulator.servers import MessageT
+from model_check.simulator.servers import RoutedMessage
 from raft_ref import (
     ElectionTimeout,
     HeartbeatTimeout,
@@ -27,7 +25,7 @@ TURNS = 5
 """The number of random events in one phase, after its election."""
 
 
-class ElectionChooser(PartitionChooser[MessageT]):
+class ElectionChooser[MessageT: RoutedMessage](PartitionChooser[MessageT]):
     """Chooses runs in which events occur at any server, while a random majority is connected."""
 
     def _phase(self) -> ChosenMoves[MessageT]:

@@ -6,8 +6,6 @@ joint configuration. Then servers restart, compact, read and start elections, wh
 not.
 """
 
-from __future__ import annotations
-
 from collections.abc import Generator
 from dataclasses import replace
 
@@ -16,7 +14,7 @@ from model_check.simulator.choosers.phases.partitions import PartitionChooser
 from model_check.simulator.choosers.requests import random_event
 from model_check.simulator.configurations import change_towards, last_members, random_members
 from model_check.simulator.run import RunMove
-from model_check.simulator.servers import MessageT
+from model_check.simulator.servers import RoutedMessage
 from raft_ref import (
     ChangeRequest,
     Compact,
@@ -33,7 +31,7 @@ _LEADER_EVENTS = ReadRequest, LeaseExpired, QuorumCheck, TransferRequest, Transf
 """The reads, transfers and timers that a leader may get while a change is uncommitted."""
 
 
-class MembershipChooser(PartitionChooser[MessageT]):
+class MembershipChooser[MessageT: RoutedMessage](PartitionChooser[MessageT]):
     """Chooses runs in which each new leader is asked for membership changes."""
 
     phases = 4

@@ -10,19 +10,16 @@ A partition is implicit: apart from an occasional stray message, only messages a
 Subclasses override ``_phase`` to stress other parts of Raft.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable, Collection, Generator, Iterable
 from functools import partial
 from itertools import takewhile
-from typing import Generic
 
 from model_check.simulator.chooser import ChosenMoves
 from model_check.simulator.choosers.network import delay
 from model_check.simulator.polling import only_repeats, overdue_timeout
 from model_check.simulator.run import NEW_COMMAND, Run, RunMove, SentMessage, delivery_of
-from model_check.simulator.servers import MessageT
+from model_check.simulator.servers import RoutedMessage
 from model_check.simulator.stabilize import any_message, never
 from raft_ref import (
     ContactLost,
@@ -51,7 +48,7 @@ MAX_EXCHANGE = 40
 message: servers may go on for ever."""
 
 
-class PartitionChooser(Generic[MessageT]):
+class PartitionChooser[MessageT: RoutedMessage]:
     """Chooses a whole run among the initial voters. It completes a disk write only if no message
     can arrive among the connected servers; the caller may complete it earlier."""
 

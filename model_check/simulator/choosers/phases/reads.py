@@ -4,14 +4,12 @@ That is at a new leader, which does not know yet what its predecessor has commit
 deposed one, which then gets old answers to its heartbeats. Clients also ask followers.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from model_check.simulator.chooser import ChosenMoves
 from model_check.simulator.choosers.phases.partitions import PartitionChooser
 from model_check.simulator.goals import content
-from model_check.simulator.servers import MessageT
+from model_check.simulator.servers import RoutedMessage
 from raft_ref import (
     AppendEntriesReply,
     ElectionTimeout,
@@ -26,7 +24,7 @@ from raft_ref import (
 from spec.observation.extensions.reads import ALL_ROUNDS
 
 
-class ReadChooser(PartitionChooser[MessageT]):
+class ReadChooser[MessageT: RoutedMessage](PartitionChooser[MessageT]):
     """Chooses runs in which each leader is elected without the previous leader learning of it."""
 
     phases = 3

@@ -5,19 +5,17 @@ logs may be short, conflict with the snapshot, or contain it without the leader 
 old snapshots and entries arrive again. Before an election, all servers may restart.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Generator
 
 from model_check.simulator.chooser import ChosenMoves
 from model_check.simulator.choosers.phases.partitions import MAX_EXCHANGE, PartitionChooser
 from model_check.simulator.goals import content
 from model_check.simulator.run import RunMove, SentMessage
-from model_check.simulator.servers import MessageT
+from model_check.simulator.servers import RoutedMessage
 from raft_ref import AppendEntries, Compact, HeartbeatTimeout, InstallSnapshot, NodeId, Restart
 
 
-class SnapshotChooser(PartitionChooser[MessageT]):
+class SnapshotChooser[MessageT: RoutedMessage](PartitionChooser[MessageT]):
     """Chooses runs of a few phases, in each of which a leader has to send a snapshot."""
 
     phases = 4
@@ -122,5 +120,5 @@ class SnapshotChooser(PartitionChooser[MessageT]):
             yield from self._trigger(node, Compact(self._chance.choice(applied)))
 
 
-def _is_snapshot(sent: SentMessage[MessageT]) -> bool:
+def _is_snapshot[MessageT: RoutedMessage](sent: SentMessage[MessageT]) -> bool:
     return isinstance(content(sent), InstallSnapshot)

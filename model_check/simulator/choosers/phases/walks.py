@@ -4,8 +4,6 @@ The walk draws a few possible moves, and picks the move whose situation it has p
 So a first conflicting AppendEntries wins over a tenth heartbeat.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from functools import cached_property
 
@@ -13,7 +11,7 @@ from model_check.raft.situations import Situation, situation_of, state_class_of
 from model_check.simulator.chooser import ChosenMoves
 from model_check.simulator.choosers.phases.partitions import PartitionChooser
 from model_check.simulator.run import NEW_COMMAND, RunMove, delivery_of
-from model_check.simulator.servers import MessageT
+from model_check.simulator.servers import RoutedMessage
 from raft_ref import ElectionTimeout, HeartbeatTimeout, Restart
 
 CHOICES = 4
@@ -23,7 +21,7 @@ CONTESTED = 0.25
 random steps hardly ever produce two candidates."""
 
 
-class WalkChooser(PartitionChooser[MessageT]):
+class WalkChooser[MessageT: RoutedMessage](PartitionChooser[MessageT]):
     """Chooses a walk with one random move in each phase. A server may restart at any moment, and
     any message may arrive that the network allows."""
 

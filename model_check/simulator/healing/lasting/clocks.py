@@ -6,8 +6,6 @@ with any further resets that the adapter reports. Unlike a fault-free phase, nei
 server: election timeouts are random.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from random import Random
 from typing import Any

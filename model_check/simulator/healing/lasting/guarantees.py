@@ -6,8 +6,6 @@ documentation promises it, or the servers use the features that prevent such sta
 `phase` reports it as a limit of availability.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from model_check.findings.lasting_fault import SURVIVES, LastingFault

@@ -5,8 +5,6 @@ a faulty leader that stays in office, voters whose timers never fire, or a serve
 the term. The result names the finding, and says what cures it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

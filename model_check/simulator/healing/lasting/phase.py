@@ -9,12 +9,10 @@ tick, every server's clock advances and fires the timers that are due, and then 
 the time runs out, only the steps of the second half are used to explain the stall.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from random import Random
-from typing import Any, Generic
+from typing import Any
 
 from model_check.findings.lasting_fault import CLOCK_FACTOR, LastingFault
 from model_check.findings.stall import PROGRESS, Stall
@@ -27,7 +25,7 @@ from model_check.simulator.healing.lasting.clocks import TIMEOUT_TICKS, RealTick
 from model_check.simulator.healing.lasting.guarantees import promise_against, why_owed, why_promised
 from model_check.simulator.healing.lasting.mechanisms import mechanism_of
 from model_check.simulator.run import NEW_COMMAND, Run, RunMove
-from model_check.simulator.servers import MessageT, Servers
+from model_check.simulator.servers import RoutedMessage, Servers
 from model_check.simulator.stabilize import Stabilized, stabilizing, take_moves
 from raft_ref import Index, LeaseExpired, NodeId, Restart, Term
 from raft_ref.disk import WriteCompleted
@@ -69,7 +67,7 @@ def why_impossible(servers: Servers[Any], fault: LastingFault) -> str | None:
     return None
 
 
-def heal_despite(
+def heal_despite[MessageT: RoutedMessage](
     run: Run[MessageT],
     fault: LastingFault,
     before_each: Callable[[], None],
@@ -100,7 +98,7 @@ class _Commands:
     """The sum of all servers' terms when the cluster became idle, until it is compared."""
 
 
-class _Phase(Generic[MessageT]):
+class _Phase[MessageT: RoutedMessage]:
     """One healing phase under ``fault``, taken tick by tick on ``run``."""
 
     def __init__(

@@ -11,12 +11,10 @@ bisimulation on these events. By induction on its length, each run of the real c
 observations as a run that the search has covered.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Callable, Collection
 from dataclasses import replace
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from model_check.kernel.contracts import attempt
 from model_check.kernel.explore import UnsoundReductionError
@@ -37,8 +35,8 @@ LONGEST_CHAIN = 16
 """A guess is given up if pairs lead to new pairs this often within a term. A server with a counter,
 even one that the bounds limit, would otherwise have pairs without end."""
 
-_Outcomes: TypeAlias = tuple[AdapterOutcome, ...]
-_Pair: TypeAlias = tuple[NodeId, ObservedState, ObservedState]
+type _Outcomes = tuple[AdapterOutcome, ...]
+_Pair = tuple[NodeId, ObservedState, ObservedState]
 """A server, its real state, and the state that stands for it."""
 
 

@@ -6,8 +6,6 @@ term are *equivalent* if the server only refuses them, with the same answer.
 `model_check.kernel.forgetting` verifies these claims in every later state of the server.
 """
 
-from __future__ import annotations
-
 import json
 from functools import lru_cache
 from typing import NamedTuple

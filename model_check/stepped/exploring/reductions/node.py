@@ -1,7 +1,5 @@
 """Presents the servers behind an adapter to an engine, with the guesses that reduce its search."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from itertools import chain
@@ -10,7 +8,7 @@ from typing import cast
 from model_check.encoding.messages import AdapterMessage
 from model_check.kernel.contracts import attempt
 from model_check.kernel.interning import Memo
-from model_check.kernel.node import Equivalence, Node, T
+from model_check.kernel.node import Equivalence, Node
 from model_check.stepped.confirming.servers import AdapterSystem
 from model_check.stepped.exploring.reductions import messages
 from model_check.stepped.exploring.reductions.merging import StateMerging
@@ -103,7 +101,7 @@ class ReducedNode(Node[ObservedState, AdapterEvent, AdapterOutput, AdapterMessag
     def renamings(self) -> Iterable[Renaming]:
         return self._renamings
 
-    def rename(self, value: T, renaming: Renaming) -> T:
+    def rename[T](self, value: T, renaming: Renaming) -> T:
         if isinstance(value, AdapterMessage):
             return cast(T, self._images.of_message(value, renaming))
         return cast(T, self._images.of_event(cast(AdapterEvent, value), renaming))

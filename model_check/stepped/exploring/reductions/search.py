@@ -1,12 +1,9 @@
 """Explores the servers behind an adapter with every reduction that their steps do not refute."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 from itertools import islice
-from typing import TypeAlias
 
 from model_check.encoding.messages import AdapterMessage
 from model_check.kernel.counterexample import replay
@@ -22,7 +19,7 @@ from model_check.stepped.exploring.reductions.node import ReducedNode
 from model_check.stepped.protocol.observed import AdapterEvent
 from spec.property_forms import Renaming
 
-AdapterExploration: TypeAlias = Exploration[AdapterEvent, AdapterMessage]
+AdapterExploration = Exploration[AdapterEvent, AdapterMessage]
 
 MOST_RENAMINGS = 1_440
 """Those of six servers and two commands. Each step is renamed by all of them."""

@@ -9,10 +9,7 @@ This defines images for any Raft, symmetric or not. `model_check.kernel.engine.s
 that every other step agrees with them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable
-from typing import TypeAlias
 
 from model_check.encoding.messages import AdapterMessage
 from model_check.kernel.explore import AsymmetryError
@@ -30,7 +27,7 @@ from raft_ref import NodeId
 from spec.property_forms import Renaming
 from spec.renaming import rename
 
-_Local: TypeAlias = tuple[NodeId, ObservedState]
+type _Local = tuple[NodeId, ObservedState]
 
 
 class ImagesByReplay:

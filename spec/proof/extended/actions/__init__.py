@@ -9,8 +9,6 @@ or compacts one. `output` commits, sends and confirms reads. `disk` has the writ
 loses them.
 """
 
-from __future__ import annotations
-
 from spec.proof.actions import output as basic_output
 from spec.proof.actions import read
 from spec.proof.extended.actions import crash, disk, election, log, output, proposal

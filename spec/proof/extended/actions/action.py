@@ -6,8 +6,6 @@ that it relies on, and has *lemmas*, which guide the solvers in small steps. `ex
 from an action of `spec.proof.actions`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 

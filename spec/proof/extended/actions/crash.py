@@ -5,8 +5,6 @@ server falls back to its last completed write. The *ghost variables*, which reco
 invariants, must fall back with it: a vote that never reached the disk counts as never given.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from spec.proof.actions import read

@@ -6,8 +6,6 @@ the cluster's state ``PRE``. An entry is *overruled* once a later leader has bee
 it. The invariants protect an acknowledged entry only until then.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from spec.proof.actions.action import SERVER, updated

@@ -6,8 +6,6 @@ invariants. For example, a new leader *overrules* the earlier entries that it la
 be committed. `winner` proves that no committed entry is among them.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from spec.proof.actions import election

@@ -7,8 +7,6 @@ claims that solvers prove one by one, and may then use to show that the action p
 invariants. The *base* of a log is the last entry that a snapshot has replaced.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from spec.proof.actions import log, snapshot

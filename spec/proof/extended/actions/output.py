@@ -11,8 +11,6 @@ it has secured it, or if the entry was overruled without its vote. No log has an
 `NO_INDEX`, so that is overruled as soon as any later leader is elected.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from spec.proof.actions import output, read

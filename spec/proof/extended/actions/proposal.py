@@ -6,8 +6,6 @@ leader had committed by then. The *lemmas*, small claims that solvers prove in t
 change of the voters waits until the one before it is settled (§6).
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from spec.proof.actions import log

@@ -15,8 +15,6 @@ the index whose voters are in force, `EFFECTIVE` is that index on apply, and `SE
 entry that covers all that it knows to be committed.
 """
 
-from __future__ import annotations
-
 from spec.proof.actions.action import SERVER
 from spec.proof.extended.consequences import (
     basis,

@@ -10,17 +10,14 @@ SNAPSHOT-KEEPS), which `log_is_stored_with_term` implies. They read an InstallSn
 members as naming the initial ones, where the rules would accept any.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
-from typing import TypeAlias
 
 from spec.proof.extended.guards import disk, membership
 from spec.proof.extended.step import ExtendedStep
 from spec.proof.guards import DERIVED, GUARDS
 from spec.proof.logic.formulas import Expr
 
-ExtendedGuard: TypeAlias = Callable[[ExtendedStep], Expr]
+type ExtendedGuard = Callable[[ExtendedStep], Expr]
 
 ADDED_GUARDS: dict[str, ExtendedGuard] = {
     "VOTE-DURABLE": disk.vote_durable,

@@ -6,8 +6,6 @@ whose docstring states it. The proof assumes these of every step. The last three
 assumptions, which no rule demands.
 """
 
-from __future__ import annotations
-
 from spec.proof.extended.step import ExtendedStep
 from spec.proof.extended.vocabulary import HAS_ASYNCHRONOUS_DISKS, holds_base, is_active
 from spec.proof.logic.formulas import And, Distinct, Equal, Expr, If, Implies, Max, Not, Or

@@ -5,8 +5,6 @@ Each function takes a symbolic step, and has the name of its rule, whose docstri
 are in `spec.extensions.membership.rules`. Tests check that the two forms agree.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from spec.proof.extended.step import ExtendedStep, last_committed

@@ -7,8 +7,6 @@
 - `completeness`: Leader Completeness holds. `read`: a deposed leader confirms no read.
 """
 
-from __future__ import annotations
-
 from spec.proof.extended.invariants import completeness, disk, election, members, read
 from spec.proof.extended.invariants.invariant import ExtendedInvariant
 from spec.proof.extended.invariants.shared import SHARED

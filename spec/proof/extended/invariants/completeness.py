@@ -11,8 +11,6 @@ it. None of this depends on quorums. These come in with one invariant: no counte
 overruled.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from spec.proof.extended.state import ExtendedClusterState

@@ -6,8 +6,6 @@ that its docstring states. A message is first *made*, and then waits until it ma
 is *overruled* once a later leader is elected without it; from then on it may be lost.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from spec.proof.extended.state import ExtendedClusterState

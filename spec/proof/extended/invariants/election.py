@@ -6,8 +6,6 @@ function takes a symbolic state of the cluster, and returns the formula that its
 Solvers prove that every step preserves them all.
 """
 
-from __future__ import annotations
-
 from spec.proof.extended.state import ExtendedClusterState
 from spec.proof.extended.vocabulary import ON_APPLY, is_active, is_quorum_of
 from spec.proof.invariants.election import of_vote_requests

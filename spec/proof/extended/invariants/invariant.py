@@ -5,13 +5,9 @@ modules of this package define them. Each belongs to a *layer*, which limits the
 proof may assume.
 """
 
-from __future__ import annotations
-
-from typing import TypeAlias
-
 from spec.proof.extended.state import ExtendedClusterState
 from spec.proof.invariants.invariant import Invariant
 
-ExtendedInvariant: TypeAlias = Invariant[ExtendedClusterState]
+ExtendedInvariant = Invariant[ExtendedClusterState]
 """Only the read layer is apart here. The others are one induction: which quorums intersect depends
 on what is committed, so Election Safety rests on Leader Completeness."""

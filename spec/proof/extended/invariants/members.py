@@ -9,8 +9,6 @@ for another is the last committed one that the leader knew when it appended that
 and "on apply" say when a configuration takes effect.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from spec.proof.extended.invariants.shared import of_writes

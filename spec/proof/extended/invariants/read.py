@@ -6,8 +6,6 @@ have elected a later leader have left its term, and so do not answer. The other 
 do not depend on quorums, and are in `shared`.
 """
 
-from __future__ import annotations
-
 from functools import partial
 
 from spec.proof.extended.invariants.shared import without_followers

@@ -6,8 +6,6 @@ since a crash may return the server to it. Those on a former leader are weakened
 undo a part of its log.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from spec.proof.extended.invariants.invariant import ExtendedInvariant

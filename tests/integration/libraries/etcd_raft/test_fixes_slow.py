@@ -1,7 +1,5 @@
 """The diagnoses of etcd raft's known bugs are right: a small fix removes each, and no other."""
 
-from __future__ import annotations
-
 import re
 from collections import ChainMap
 

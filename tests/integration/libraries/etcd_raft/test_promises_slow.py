@@ -1,8 +1,6 @@
 """Each promise that the adapter of etcd raft checks is reported when the library breaks it, and
 none when it only changes its timing or batching."""
 
-from __future__ import annotations
-
 from contextlib import closing
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The checks and the options of the harness for hashicorp/raft."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 from pathlib import Path

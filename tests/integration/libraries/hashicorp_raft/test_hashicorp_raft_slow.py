@@ -1,7 +1,5 @@
 """The plain command on hashicorp/raft: its known bugs, their fixes, and planted bugs."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Unchanged Kafka controllers on loopback, behind relays that close connections on request."""
 
-from __future__ import annotations
-
 import re
 import socket
 import socketserver

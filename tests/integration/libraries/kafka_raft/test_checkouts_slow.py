@@ -1,7 +1,5 @@
 """The adapter of KRaft is deterministic, and builds with the raft module of a Kafka checkout."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """The search for consequences splits a cluster that misses voters, without a recorded run."""
 
-from __future__ import annotations
-
 from contextlib import closing
 
 import pytest

@@ -1,7 +1,5 @@
 """The known bugs of KRaft show without raft-ref, and small fixes remove them."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Each promise that the adapter of KRaft checks is reported when the library breaks it."""
 
-from __future__ import annotations
-
 from contextlib import closing
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Real Kafka controllers, with their threads, sockets and files, show the adapter's findings."""
 
-from __future__ import annotations
-
 import shutil
 
 import pytest

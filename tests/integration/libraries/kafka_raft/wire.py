@@ -1,7 +1,5 @@
 """The few requests of Kafka's wire protocol that the tests send to a controller, in version 0."""
 
-from __future__ import annotations
-
 import base64
 import socket
 import struct

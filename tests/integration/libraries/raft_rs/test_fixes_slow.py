@@ -1,7 +1,5 @@
 """The diagnoses of raft-rs's known bugs are right: a small fix removes each, and no other."""
 
-from __future__ import annotations
-
 import pytest
 
 from model_check.building.catalogue import choose
