@@ -5,8 +5,6 @@
 changes are modelled: tuples become lists, and keys become strings.
 """
 
-from __future__ import annotations
-
 import base64
 import codecs
 import dataclasses
@@ -22,6 +20,7 @@ from model_check.proof.symbolic.descriptions import (
     Compound,
     Constant,
     Description,
+    Integer,
     OneOf,
     Rows,
     Subset,
@@ -40,6 +39,7 @@ from model_check.proof.symbolic.stand_ins import (
     Store,
     Unknown,
     define,
+    may_be_too_long,
 )
 
 JSON = Encoding("json", str)
@@ -119,6 +119,13 @@ def _on_unknown(name: str) -> Callable[..., Any]:
 
 define(Encoded, (*ARITHMETIC, "radd", *ORDERINGS, "getitem", "contains", "iter"), _on_unknown)
 Store.classes["encoded"] = Encoded
+
+
+def written(encoding: Encoding, content: Description) -> Encoded:
+    """An encoding that writes out the digits of numbers."""
+    if any(isinstance(each, Integer) for each in within_description(content)):
+        may_be_too_long()
+    return Encoded(encoding, content)
 
 
 def decoded(value: object, *encodings: Encoding) -> Any:
@@ -243,7 +250,7 @@ def as_json(value: object, *, sorts_keys: bool) -> Encoded:
             case _:
                 return part
 
-    return Encoded(JSON, _transformed(copy_of(value), change))
+    return written(JSON, _transformed(copy_of(value), change))
 
 
 def _json_constant(constant: Constant) -> Constant:

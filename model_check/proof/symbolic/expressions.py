@@ -1,17 +1,14 @@
 """Rewrites expressions and patterns for the second body of a function; see `rewriting`."""
 
-from __future__ import annotations
-
 import ast
 import copy
 from collections.abc import Callable
-from typing import Any, TypeVar
+from typing import Any
 
 from model_check.proof.symbolic.hooks import NAME
 from model_check.proof.symbolic.operations import names_of_stand_ins
 from model_check.proof.symbolic.variables import read
 
-_N = TypeVar("_N", bound=ast.AST)
 _Comprehension = ast.ListComp | ast.SetComp | ast.DictComp | ast.GeneratorExp
 _COLLECTED = {ast.ListComp: "list", ast.SetComp: "set", ast.DictComp: "dict"}
 _UNASKED = (ast.Is, ast.IsNot, ast.In, ast.NotIn)
@@ -48,7 +45,7 @@ def unsupported(what: str, remedy: str) -> ast.expr:
     return hook("unsupported", ast.Constant(what), ast.Constant(remedy))
 
 
-def mapped(node: _N, change: Callable[[Any], Any]) -> _N:
+def mapped[N: ast.AST](node: N, change: Callable[[Any], Any]) -> N:
     """A node with each child changed; the node itself if none is."""
     result = node
     for name, old in ast.iter_fields(node):
@@ -80,6 +77,22 @@ def _keeps_its_variable(node: _Comprehension) -> bool:
             if variables & (read(each.body) - parameters):
                 return True
     return False
+
+
+def _element_and_clauses(node: _Comprehension) -> tuple[ast.expr, list[ast.comprehension]]:
+    """The parts of a comprehension. Unpacking, as in ``[*x for x in xs]``, is one more clause."""
+    parts: ast.expr
+    match node:
+        case ast.DictComp(value=ast.expr() as value):
+            return ast.Tuple([node.key, value], ast.Load()), node.generators
+        case ast.DictComp():
+            items = ast.Attribute(ast.Dict([None], [node.key]), "items", ast.Load())
+            parts = ast.fix_missing_locations(ast.copy_location(ast.Call(items, [], []), node))
+        case _ if isinstance(node.elt, ast.Starred):
+            parts = node.elt.value
+        case _:
+            return node.elt, node.generators
+    return load("__part__"), [*node.generators, ast.comprehension(store("__part__"), parts, [], 0)]
 
 
 def _opened(node: ast.MatchSequence | ast.MatchMapping) -> ast.pattern:
@@ -236,12 +249,9 @@ class ExpressionRewriter:
         if _keeps_its_variable(node):
             what = "a `lambda` that outlives the variable of its comprehension"
             return unsupported(what, "Give it the variable as a default: `lambda x=x: ...`.")
-        if isinstance(node, ast.DictComp):
-            element: ast.expr = ast.Tuple([node.key, node.value], ast.Load())
-        else:
-            element = node.elt
+        element, clauses = _element_and_clauses(node)
         result: ast.expr = ast.Call(load("__consumer__"), [self.visit(element)], [])
-        for clause in reversed(node.generators):
+        for clause in reversed(clauses):
             for test in reversed(clause.ifs):
                 result = ast.IfExp(self.visit(test), result, ast.Constant(None))
             # Only a comprehension can assign to a target within an expression.

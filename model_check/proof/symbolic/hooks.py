@@ -1,13 +1,14 @@
 """All that rewritten code calls. It finds this module as the built-in name `NAME`."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, nullcontext
+from traceback import walk_tb
 from types import FunctionType
 from typing import Any
 
+from model_check.proof.interpreter import terms
+from model_check.proof.symbolic import prover, solver
 from model_check.proof.symbolic.branches import Signal
 from model_check.proof.symbolic.calls import call_with_items, callee
 from model_check.proof.symbolic.classes import prepare_class
@@ -73,6 +74,7 @@ __all__ = [
     "writable",
 ]
 
+_OF_FORMULAS = (terms.__name__, prover.__name__, solver.__name__)
 NAME = "__symbolic__"
 BREAK = Signal.BREAK
 run = RUN
@@ -133,18 +135,34 @@ def handling() -> Iterator[None]:
     RUN.handlers += 1
     try:
         yield
+    except Exception as error:
+        if _is_of_the_prover(error):  # the code must not catch what Python would not raise
+            what = f"a value that its formulas cannot hold ({error})"
+            RUN.refuse(what, "Use smaller values.", next(reversed(RUN.path.places), None))
+        raise
     finally:
         RUN.handlers -= 1
+
+
+def _is_of_the_prover(error: Exception) -> bool:
+    frames = (frame for frame, _ in walk_tb(error.__traceback__))
+    return any(each.f_globals.get("__name__") in _OF_FORMULAS for each in frames)
 
 
 def context(manager: Any) -> Any:
     """The context manager of a ``with`` statement."""
     kind = type(manager)
-    if kind.__module__ == "_thread":  # a lock of the module
+    if kind.__module__ == "_thread" or kind is RUN.models.Lock:  # these catch no exception
         return nullcontext(True)
     if not is_transparent(kind):
         RUN.refuse(f"`with` on a {kind.__qualname__}", "Let the adapter put a plain object there.")
-    return manager
+    return _handled_by(manager)
+
+
+@contextmanager
+def _handled_by(manager: Any) -> Iterator[Any]:
+    with manager as value, handling():
+        yield value
 
 
 @contextmanager

@@ -4,8 +4,6 @@ The process stays so until it ends. Modules of raft-ref's own Raft are imported 
 user's adapter, or one for that Raft, gets them rewritten too.
 """
 
-from __future__ import annotations
-
 import ast
 import builtins
 import importlib.util
@@ -73,5 +71,15 @@ def rewrite_imports() -> None:
             return rewritten_code(loader.path)
         return plain_code(loader, name)
 
+    plain_run = SourceFileLoader.exec_module
+
+    def exec_module(loader: SourceFileLoader, module: ModuleType) -> None:
+        if not RUN.is_on:
+            return plain_run(loader, module)
+        with hooks.importing():  # a `lazy import` of Python 3.15 runs at its first use, in a step
+            plain_run(loader, module)
+        return RUN.share([module])
+
     SourceFileLoader.get_code = get_code  # type: ignore[method-assign, assignment]
+    SourceFileLoader.exec_module = exec_module  # type: ignore[method-assign, assignment]
     importlib.invalidate_caches()

@@ -5,8 +5,6 @@
 - The functions of `PURE_MODULES` run as they are on known values, and otherwise give `Unknown`.
 """
 
-from __future__ import annotations
-
 import ast
 import base64
 import bisect
@@ -174,7 +172,7 @@ def models() -> dict[Any, Callable[..., Any]]:
         str: texts.string,
         repr: texts.representation,
         format: lambda value, specification="": texts.formatted((value, "", specification)),
-        print: texts.show,
+        print: texts.printed,
         any: own.any_of,
         all: own.all_of,
         sum: own.total,

@@ -5,8 +5,6 @@ This module is rewritten as the user's code is. So these loops are summarised li
 for. It finds the classes of `python_objects` and `python_containers` here too.
 """
 
-from __future__ import annotations
-
 import functools
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any
@@ -297,11 +295,11 @@ def _columns_of(rows: Any) -> Iterator[Any]:
         yield tuple([row[position] for row in rows])
 
 
-def mapped(function: Callable[..., Any], *iterables: Any) -> Iterator[Any]:
+def mapped(function: Callable[..., Any], *iterables: Any, strict: bool = False) -> Iterator[Any]:
     """`map`."""
     if len(iterables) == 1:
         return (function(each) for each in iterables[0])
-    return (function(*each) for each in zipped(*iterables))
+    return (function(*each) for each in zipped(*iterables, strict=strict))
 
 
 def filtered(test: Any, values: Iterable[Any]) -> Iterator[Any]:

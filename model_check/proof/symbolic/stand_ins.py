@@ -5,8 +5,6 @@ value, so `isinstance` is right. Every operation that a stand-in does not model 
 silently gives the result for some other value.
 """
 
-from __future__ import annotations
-
 from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import Callable
 from functools import partial
@@ -75,11 +73,17 @@ def define(kind: type, names: tuple[str, ...], method: Callable[[str], Callable[
         setattr(kind, f"__{name}__", method(name))
 
 
-def may_raise() -> None:
-    """Take a path on which an operation raises any exception, if something may catch that."""
-    RUN.assumptions[_NO_RAISE] = None
+def may_raise(assumption: str = _NO_RAISE) -> None:
+    """Take a path on which an operation raises any exception, if something may catch that. For an
+    exception that nothing catches, the verdict has the ``assumption``."""
+    RUN.assumptions[assumption] = None
     if RUN.handlers and not RUN.chance and RUN.guess():
         raise ArbitraryError
+
+
+def may_be_too_long() -> None:
+    """Note that unknowns become text. Python raises an exception for an integer of many digits."""
+    may_raise("No number has over 4,300 digits, which is the most that Python turns into text.")
 
 
 class Unknown(StandIn):

@@ -4,21 +4,31 @@ A text with an unknown in it is `Unknown`, so no comparison with it is silently 
 as ``__repr__`` of the user's classes are still called, since they may raise or change something.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from itertools import product
 from typing import Any
 
 from model_check.proof.symbolic.branches import with_merged_paths
 from model_check.proof.symbolic.descriptions import ATOMS, Rows, kind_of
-from model_check.proof.symbolic.encodings import REPR, Encoded, copy_of, is_rebuilt_from_repr
+from model_check.proof.symbolic.encodings import (
+    REPR,
+    Encoded,
+    copy_of,
+    is_rebuilt_from_repr,
+    written,
+)
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.formulas import POSITION, always, within
 from model_check.proof.symbolic.heap import is_constant
 from model_check.proof.symbolic.objects import contents
 from model_check.proof.symbolic.scalars import Choice, Number
-from model_check.proof.symbolic.stand_ins import StandIn, Store, SubsetStore, Unknown
+from model_check.proof.symbolic.stand_ins import (
+    StandIn,
+    Store,
+    SubsetStore,
+    Unknown,
+    may_be_too_long,
+)
 
 _SHOWING = ("__format__", "__str__", "__repr__")
 _AGAIN = object()
@@ -59,11 +69,18 @@ def _call_own(value: object, name: str) -> Any:
 
 
 def show(*values: object, **_: object) -> None:
-    """Have the effects of making a text of these values, as `print` and a logger do."""
+    """Have the effects of making a text of these values, as a logger does."""
     for value in values:
         for part in _shown_within(value, {}):
             if name := _own_method(part):
                 _call_own(part, name)
+
+
+def printed(*values: object, **_: object) -> None:
+    """`print`. Unlike a logger, it passes on an exception."""
+    show(*values)
+    if not all(map(_is_few, values)):
+        may_be_too_long()
 
 
 def _is_few(value: object) -> bool:
@@ -104,7 +121,7 @@ def _raise_as_for_samples(make: Callable[..., Any], values: tuple[Any, ...]) -> 
     try:
         for sample in product(*map(_samples, values)):
             make(*sample)
-    except (TypeError, ValueError, LookupError, AttributeError):
+    except TypeError, ValueError, LookupError, AttributeError:
         make(*(_samples(it.decided() if type(it) is Choice else it)[0] for it in values))
 
 
@@ -123,7 +140,7 @@ def require_strings(items: list[Any]) -> None:
 def text_from(make: Callable[..., Any], *values: Any) -> Any:
     """The text that a function of the standard library makes of some values."""
     if not all(map(_is_few, values)):
-        show(*values)
+        printed(*values)
         _raise_as_for_samples(make, values)
         return Unknown(str)
     if not any(type(each) is Choice for each in values):
@@ -146,7 +163,7 @@ def representation(value: Any) -> Any:
         for each in parts
     )
     if is_data and is_rebuilt_from_repr(copy := copy_of(value)):
-        return Encoded(REPR, copy)
+        return written(REPR, copy)
     return text_from(repr, value)
 
 

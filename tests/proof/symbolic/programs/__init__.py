@@ -5,4 +5,8 @@ inputs, from those in `inputs`. The engine must follow the functions of `FOLLOWE
 of `refused`.
 """
 
+import sys
+
 FOLLOWED = ("scalars", "lists", "loops", "objects", "texts", "subsets")
+if sys.version_info >= (3, 15):
+    FOLLOWED += ("newest",)

@@ -1,7 +1,5 @@
 """Lists of unknown length, outside loops."""
 
-from __future__ import annotations
-
 import bisect
 from collections import deque
 

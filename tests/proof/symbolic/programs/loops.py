@@ -1,7 +1,5 @@
 """Loops, comprehensions and generators, most of them of unknown length."""
 
-from __future__ import annotations
-
 import functools
 import itertools
 from collections import deque
@@ -310,3 +308,7 @@ def _pairs(*records: Record) -> Iterator[tuple[int, str]]:
 
 def generator_of_any_arguments(log: Log) -> object:
     return list(_pairs(*log))
+
+
+def strict_map(log: Log, a: int) -> object:
+    return list(map(lambda entry, number: (entry.term, number), log, (a, 2), strict=True))

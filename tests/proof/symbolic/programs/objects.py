@@ -1,7 +1,5 @@
 """Classes, closures, copies, patterns and exceptions."""
 
-from __future__ import annotations
-
 import contextlib
 import copy
 import dataclasses
@@ -184,7 +182,7 @@ def try_with_all_clauses(a: int, log: Log) -> object:
         steps.append(log[a].term)
     except KeyError:
         steps.append(-1)
-    except (ValueError, IndexError):
+    except ValueError, IndexError:
         steps.append(-2)
     else:
         steps.append(-3)

@@ -1,10 +1,7 @@
 """The elements of the lists of unknown length."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from enum import Enum
-from typing import TypeAlias
 
 
 @dataclass(frozen=True)
@@ -33,4 +30,4 @@ class Role(Enum):
         return f"a {self.value}"
 
 
-Log: TypeAlias = list[Record]
+Log = list[Record]

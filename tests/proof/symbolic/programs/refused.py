@@ -1,7 +1,5 @@
 """Functions that the engine cannot follow. A comment marks the line that each refusal must name."""
 
-from __future__ import annotations
-
 import contextlib
 import ctypes
 import functools
@@ -321,3 +319,10 @@ def change_of_a_set_of_terms(a: int, b: int) -> None:
 
 def columns_of_different_rows(log: Log) -> object:
     return [*zip(*[[each.term] * (each.term > 1) for each in log], strict=False)]  # refused
+
+
+def number_too_long_for_a_formula(a: int) -> object:
+    try:
+        return a * 10**5000 > 0  # refused
+    except ValueError:
+        return None

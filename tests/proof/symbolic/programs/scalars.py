@@ -1,7 +1,5 @@
 """Integers, flags and choices among constants."""
 
-from __future__ import annotations
-
 import math
 import random
 import statistics

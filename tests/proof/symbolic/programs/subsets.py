@@ -1,7 +1,5 @@
 """Sets, lists and dicts of some of the servers 1, 2 and 3."""
 
-from __future__ import annotations
-
 import json
 
 

@@ -1,9 +1,8 @@
 """Strings, and the encodings of messages."""
 
-from __future__ import annotations
-
 import ast
 import base64
+import contextlib
 import json
 import logging
 import pickle
@@ -164,3 +163,20 @@ def size_of_stored_data(a: int) -> object:
 
 def bytes_of_a_text(a: int, text: str) -> object:
     return json.loads(bytes(json.dumps(a), "utf-8")), bytes(text, encoding="utf-8").decode()
+
+
+_HUGE = 9 * 10**4299
+
+
+def number_too_long_for_json(a: int) -> object:
+    try:
+        json.dumps([a * _HUGE])
+    except ValueError:
+        return "too long"
+    return "written"
+
+
+def number_too_long_for_a_text(a: int) -> object:
+    with contextlib.suppress(ValueError):
+        return len(f"term {a * _HUGE}") > 0
+    return "too long"
