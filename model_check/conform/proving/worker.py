@@ -1,20 +1,20 @@
 """Proves one size of cluster in the user's Python, and writes the result to a file.
 
 `raft_ref.entry.prover` calls `main` in a new process. All that the user's code prints is dropped. A
-thread ends the process if a call of that code does not return, or if raft-ref itself is gone.
+timer ends the process if a call of that code does not return, or if raft-ref itself is gone.
 """
 
 import faulthandler
 import json
 import os
+import signal
 import sys
-import threading
 import traceback
 from collections.abc import Iterable, Mapping
 from dataclasses import asdict
 from importlib import import_module
 from pathlib import Path
-from time import monotonic, sleep
+from time import monotonic
 from types import FrameType
 from typing import Any, NoReturn
 
@@ -24,7 +24,6 @@ from raft_ref.entry.definitions import is_library
 from raft_ref.support.installation import how_to_add
 
 _WATCH_SECONDS = 0.5
-_finishing = threading.Lock()
 
 
 def main(fields: Mapping[str, Any]) -> NoReturn:
@@ -35,7 +34,9 @@ def main(fields: Mapping[str, Any]) -> NoReturn:
     faulthandler.enable(crash_log)
     for descriptor in (1, 2):
         os.dup2(os.open(os.devnull, os.O_WRONLY), descriptor)
-    threading.Thread(target=_watch, args=(request, os.getppid()), daemon=True).start()
+    # A second thread could free the solver's objects while the solver runs, and corrupt its memory.
+    signal.signal(signal.SIGALRM, _Watchdog(request).check)
+    signal.setitimer(signal.ITIMER_REAL, _WATCH_SECONDS, _WATCH_SECONDS)
     try:
         _finish(request, _result(request))
     finally:  # `_finish` never returns
@@ -68,26 +69,32 @@ def _result(request: WorkerRequest) -> WorkerResult:
     return WorkerResult(proof=proof)
 
 
-def _watch(request: WorkerRequest, parent: int) -> NoReturn:
-    """End the process once its ``parent`` has ended, or one call of the user's code is too long."""
-    running: FrameType | None = None
-    since = monotonic()
-    while os.getppid() == parent:
-        sleep(_WATCH_SECONDS)
-        innermost = sys._current_frames()[threading.main_thread().ident or 0]
+class _Watchdog:
+    """Ends the process once its parent has ended, or one call of the user's code is too long."""
+
+    def __init__(self, request: WorkerRequest) -> None:
+        self._request = request
+        self._parent = os.getppid()
+        self._running: FrameType | None = None
+        self._since = monotonic()
+
+    def check(self, _: int, innermost: FrameType | None) -> None:
+        """Handle the timer's signal, which has interrupted the frame ``innermost``."""
+        if os.getppid() != self._parent:
+            os._exit(1)
         stack = [*traceback.walk_stack(innermost)][::-1]
         outermost = next((frame for frame, _ in stack if _is_the_users(frame)), None)
-        if outermost is None or outermost is not running:
-            running, since = outermost, monotonic()
-        elif monotonic() - since >= request.step_seconds:
+        seconds = self._request.step_seconds
+        if outermost is None or outermost is not self._running:
+            self._running, self._since = outermost, monotonic()
+        elif monotonic() - self._since >= seconds:
             failure = WorkerFailure(
-                reason=f"a call of your code has not returned in {request.step_seconds:g} seconds",
+                reason=f"a call of your code has not returned in {seconds:g} seconds",
                 remedy="Let each event end, without waiting. If it is only slow, raise the step "
                 "timeout.",
                 stack=_users_lines(stack),
             )
-            _finish(request, WorkerResult(failure=failure))
-    os._exit(1)
+            _finish(self._request, WorkerResult(failure=failure))
 
 
 def _is_the_users(frame: FrameType) -> bool:
@@ -105,6 +112,6 @@ def _users_lines(stack: Iterable[tuple[FrameType, int]]) -> tuple[CodeLine, ...]
 
 def _finish(request: WorkerRequest, result: WorkerResult) -> NoReturn:
     """Write ``result``, and exit without waiting for the user's threads and exit handlers."""
-    with _finishing:
-        Path(request.result_file).write_text(json.dumps(asdict(result), default=repr), "ascii")
-        os._exit(0)
+    signal.signal(signal.SIGALRM, signal.SIG_IGN)
+    Path(request.result_file).write_text(json.dumps(asdict(result), default=repr), "ascii")
+    os._exit(0)
