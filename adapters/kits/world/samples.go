@@ -81,17 +81,22 @@ func (s *sampler) takeSample() {
 	var hasReturned bool
 	disk.Sparing(func() { hasReturned = scheduler.Observe(func() { s.read(next) }) })
 	reading = nil
-	switch {
-	case !hasReturned || isHeld():
-	case !next.isTorn:
+	if hasReturned && !isHeld() {
+		// The encoder of JSON makes maps, and each map draws a seed.
+		scheduler.KeepRandomness(func() { s.reportSample(next) })
+	}
+}
+
+func (s *sampler) reportSample(next *sample) {
+	if !next.isTorn {
 		s.reportState(next)
 		s.reportApplied(next.applied)
+		return
+	}
 	// Only the commit index of a torn sample is reported, as a sign of progress.
-	default:
-		if commit := *cmp.Or(next.commit, new(int64)); s.tornCommit == nil || *s.tornCommit != commit {
-			s.tornCommit = &commit
-			report(protocol.Report{TornCommit: &commit})
-		}
+	if commit := *cmp.Or(next.commit, new(int64)); s.tornCommit == nil || *s.tornCommit != commit {
+		s.tornCommit = &commit
+		report(protocol.Report{TornCommit: &commit})
 	}
 }
 

@@ -3,7 +3,7 @@
 import asyncio
 import socket
 from collections.abc import AsyncIterator, Awaitable, Callable
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, closing
 from dataclasses import replace
 from datetime import UTC, datetime
 from functools import partial
@@ -361,8 +361,9 @@ def test_a_connection_attempt_does_not_block_later_ones(
         silent = await asyncio.start_server(
             lambda _, writer: attempts.append(writer), *two[1].servers[2]
         )
-        async with silent, started(settings):
-            await until(lambda: len(attempts) > 1)
+        with closing(silent):
+            async with started(settings):
+                await until(lambda: len(attempts) > 1)
         for writer in attempts:
             writer.close()
 

@@ -117,6 +117,13 @@ func Observe(f func()) (done bool) {
 	return done
 }
 
+// KeepRandomness runs f, which must not block, and takes back what f draws from the run's randomness.
+func KeepRandomness(f func()) {
+	saved := *streams
+	f()
+	*streams = saved
+}
+
 // atPoint is called by the runtime at each point but those of I/O.
 func atPoint(kind int, g *goroutine) {
 	if isBusy(g) {
