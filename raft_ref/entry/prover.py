@@ -22,6 +22,10 @@ def _load(package: str) -> None:
 
 if __name__ == "__main__":
     request = json.loads(Path(sys.argv[1]).read_bytes())
+    if sys.version_info < (3, 14):  # it could not even parse the prover
+        problem = f"the adapter's Python, {sys.executable}, is too old. Use Python 3.14 or later"
+        Path(request["result_file"]).write_text(json.dumps({"unprovable": problem}), "ascii")
+        sys.exit()
     sys.path[:] = request["path"]
     _load("raft_ref")
     _load("model_check")  # which finds our package `spec`, even beside one of the user's

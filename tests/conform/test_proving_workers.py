@@ -114,3 +114,10 @@ def test_a_proof_that_does_not_end_in_time_has_failed(pool):
     with pool("time.sleep(1_000)") as workers:
         assert not workers.ends(3, Deadline(), 0)
         assert "has not ended" in workers.result(3, Deadline(), 0).failure.reason
+
+
+@pytest.mark.expensive
+def test_a_python_that_is_too_old_for_the_prover_is_named(pool, tmp_path):
+    (tmp_path / "sitecustomize.py").write_text("import sys\nsys.version_info = (3, 13, 0)")
+    with pool("pass", prefix=f"PYTHONPATH={tmp_path} exec") as workers:
+        assert "Use Python 3.14" in workers.result(3, Deadline(GUARD)).unprovable
