@@ -46,6 +46,13 @@ def test_a_refusal_names_the_line(in_worker, name):
     assert all(linecache.getline(*place).endswith("# refused\n") for place in places)
 
 
+@pytest.mark.skipif("newest" not in programs.FOLLOWED, reason="needs Python 3.15")
+def test_the_globals_of_a_module_that_a_step_imports_lazily_cannot_be_changed(in_worker):
+    refusals, _ = in_worker(worker.compared, "newest", "_change_after_a_lazy_import")
+    assert refusals
+    assert all("a change of a global" in each for each in refusals)
+
+
 @pytest.mark.parametrize(
     ("fault", "name", "expected"),
     [

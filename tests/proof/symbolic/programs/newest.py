@@ -16,5 +16,5 @@ def unpacking_in_a_dict(a: int, b: int) -> object:
     return {**each for each in ({"x": a}, {"y": a, "x": b})}
 
 
-def lazy_import(a: int) -> object:
-    return a < lazily.LIMITS[0]
+def _change_after_a_lazy_import(a: int) -> None:
+    lazily.LIMITS.append(a)
