@@ -83,6 +83,11 @@ class Program:
     snapshot_threshold: Callable[[], int]
     """Returns the number of entries after which the Raft should take a snapshot. It differs between
     runs, since each fixed number hides some bugs."""
+    limit: Callable[[str, int, int], int]
+    """``limit(name, least, usual)`` returns the value to use for a limit of the server, such as the
+    entries in a segment or a batch, the bytes in a page, or the length of a queue. It lies between
+    the least value with which the server must work, and that of production. All servers of a run
+    get the same one for a name, and most runs get a small one."""
 
     def command(self) -> Sequence[str]:
         """Return the command line of this server, which must stay in the foreground.

@@ -27,6 +27,7 @@ _CALL_TIMEOUT = 6
 """The time after which the world's clients give up, in election timeouts."""
 _SAMPLES_PER_TIMEOUT = 5
 _SHOWN_ERRORS = 3
+_LONGEST_ANSWER = 1 << 16
 _METHODS = {
     "write": "write",
     "read": "read",
@@ -129,6 +130,7 @@ def _started(program: type[Program], setup: dict[str, Any]) -> Program:
         return int(setup["SnapshotThreshold"])
 
     adapter.snapshot_threshold = snapshot_threshold
+    adapter.limit = _limit
     if program.harmless_calls:
         _report(Harmless=harmless_calls(program))
     command = adapter.command()
@@ -144,6 +146,19 @@ def _started(program: type[Program], setup: dict[str, Any]) -> Program:
         Started={"Has": has, "Calls": ["snapshot"] * ("call" in has)},
     )
     return adapter
+
+
+def _limit(name: str, least: int, usual: int) -> int:
+    """Ask the world for the run's value of a limit."""
+    given = plain(name), plain(least), plain(usual)
+    require(
+        [*map(type, given)] == [str, int, int] and all(it.bit_length() < 64 for it in given[1:]),
+        f"limit gets {given!r:.80}: give a name and two ints, as in limit('batch entries', 1, 64)",
+    )
+    _report(Limit=dict(zip(("Name", "Least", "Usual"), given, strict=True)))
+    chosen = json.loads(os.read(_SUPERVISOR, _LONGEST_ANSWER))
+    require(not chosen["Problem"], chosen["Problem"])
+    return int(chosen["Value"])
 
 
 def _serve(adapter: Program, lines: Iterable[bytes]) -> None:

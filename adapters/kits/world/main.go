@@ -78,13 +78,15 @@ func decode(data []byte, into any) {
 	}
 }
 
-func report(report protocol.Report) {
-	data, err := json.Marshal(report)
+func encode(value any) []byte {
+	data, err := json.Marshal(value)
 	if err != nil {
 		panic(err)
 	}
-	link.Send(link.Server, data)
+	return data
 }
+
+func report(report protocol.Report) { link.Send(link.Server, encode(report)) }
 
 // mistake ends the run because of an error in the adapter.
 func mistake(format string, values ...any) { link.Fail(fmt.Sprintf(format, values...)) }

@@ -10,6 +10,7 @@ import (
 
 	"raftref/goroutines/disk"
 	"raftref/goroutines/inspect"
+	"raftref/goroutines/link"
 	"raftref/goroutines/protocol"
 	"raftref/goroutines/scheduler"
 )
@@ -70,6 +71,19 @@ func (s *Server) SnapshotThreshold() int {
 		report(protocol.Report{UsesThreshold: true})
 	}
 	return setup.SnapshotThreshold
+}
+
+// Limit returns the value to use for a limit of the Raft, such as the entries in a segment or a batch, the
+// bytes in a page, or the length of a queue. It lies between least, the smallest value with which the Raft
+// must work, and usual, that of production. All servers of a run get the same one for a name. Most runs get a
+// small one, so that they reach the code that handles a full segment or page.
+func (s *Server) Limit(name string, least, usual int) int {
+	var chosen protocol.ChosenLimit
+	decode(link.Request(link.Server, encode(protocol.Limit{Name: name, Least: least, Usual: usual})), &chosen)
+	if chosen.Problem != "" {
+		mistake("Server.Limit: %s", chosen.Problem)
+	}
+	return chosen.Value
 }
 
 // Apply reports that the state machine applies a command, of any type; not one that it skips as a

@@ -100,6 +100,8 @@ class WorldNote(Note, kw_only=True):
     undecoded_advice: Advice | None = None
     has_cut_value: bool = False
     """Whether a read has returned a value with only a part of its padding."""
+    limits: dict[str, tuple[int, int]] = {}
+    """By name, the least and the usual value of each limit that the adapter has asked for."""
     warnings: dict[str, str] = {}
     """By kind, an oddity that is no violation, such as a busy loop."""
     work: int = 0

@@ -114,6 +114,8 @@ class WorldRun:
     scenes: int = 0
     disk_faults: frozenset[str] = frozenset()
     """The names of the faults that the adapter has switched on."""
+    limits: Mapping[str, tuple[int, int]] = field(default_factory=dict)
+    """The range of each limit whose value the world has chosen."""
     warnings: Mapping[str, str] = field(default_factory=dict)
     wire_obstacle: str = ""
     """The reason why the messages were not checked."""
@@ -269,6 +271,7 @@ class _Judges:
             lacks=world.lacks or (),
             scenes=world.scenes,
             disk_faults=frozenset(world.disk_faults or ()),
+            limits=world.limits,
             warnings=world.warnings | self._messages.warnings | declined.warnings(),
             wire_obstacle=self._messages.obstacle,
             deviations=self._messages.deviations,

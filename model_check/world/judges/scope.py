@@ -40,6 +40,8 @@ class CheckScope:
     has: set[str] = field(default_factory=set)
     disk_faults: set[str] = field(default_factory=set)
     deviations: set[str] = field(default_factory=set)
+    limits: dict[str, tuple[int, int]] = field(default_factory=dict)
+    """The range of each limit that the runs have varied."""
     repeated: int = 0
     """The number of runs that were made twice."""
     excess_cost: int = 0
@@ -62,6 +64,7 @@ class CheckScope:
         self.has |= run.has
         self.disk_faults |= run.disk_faults
         self.deviations |= run.deviations
+        self.limits |= run.limits
         self.repeated += run.is_repeated
         self.excess_cost += run.cost - 1
         self.differences += filter(None, [run.difference])

@@ -39,6 +39,9 @@ func start(s *goroutines.Server) (raft goroutines.Raft, err error) {
 	if is("threshold") && s.SnapshotThreshold() < 2 {
 		panic("no threshold")
 	}
+	if is("limit") && s.Limit("page bytes", 64, 16<<10) < 64 {
+		panic("no limit")
+	}
 	write := func(ctx context.Context, c goroutines.Command) error {
 		_, err := node.Execute(ctx, Operation{c.Key, c.Value})
 		return err

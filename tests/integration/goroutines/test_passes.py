@@ -100,6 +100,12 @@ def test_a_guess_costs_the_pass(check, case, reason):
     assert reason in " ".join(report["doubts"])
 
 
+def test_a_pass_names_the_limits_that_were_varied(check, monkeypatch, capsys):
+    monkeypatch.setenv("CASE", "read limit")
+    assert run(["adapter", "test"]) == 0
+    assert "varied page bytes from 64 to 16,384" in " ".join(capsys.readouterr().out.split())
+
+
 @pytest.mark.parametrize("answer", ["", "threshold", "declares-no-snapshots"])
 def test_snapshots_that_no_run_can_reach_cost_the_pass(check, answer, monkeypatch):
     monkeypatch.setattr("model_check.conform.threads.has_snapshots", lambda _: True)

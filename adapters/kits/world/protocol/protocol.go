@@ -91,6 +91,19 @@ type Report struct {
 	HasDiskError, IsDamaged, Stops bool `json:",omitempty"`
 }
 
+// A Limit asks the world for the run's value of a size, such as that of a batch. It is a link.Request, and
+// no part of a Setup or a Report, so that it leaves the runs of other adapters as they are.
+type Limit struct {
+	Name         string
+	Least, Usual int
+}
+
+// A ChosenLimit answers a Limit with its value, or with the adapter's mistake.
+type ChosenLimit struct {
+	Value   int
+	Problem string
+}
+
 // MostServers is the size of the largest cluster, with its spares.
 const MostServers = 15
 

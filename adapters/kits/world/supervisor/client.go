@@ -21,17 +21,22 @@ import (
 	"raftref/goroutines/wall"
 )
 
-// A launch is the client's message that starts the server.
-type launch struct {
+// A clientMessage is a message of the client to the supervisor itself. The one with a Command launches the server.
+type clientMessage struct {
 	Command, Env []string
 	Started      protocol.Started
 	// Harmless comes earlier, in a message of its own.
 	Harmless map[string]syscall.Errno
+	// Limit is a protocol.Limit, which may come at any time.
+	Limit json.RawMessage
 }
 
 // A mailbox is the client's descriptor 3. It reads the protocol.Setup and then each protocol.Request as a line.
-// Each write is a protocol.Report, or the launch.
-type mailbox struct{ queue }
+// Each write is a protocol.Report, or a clientMessage. After a Limit, the same thread reads the world's answer.
+type mailbox struct {
+	queue
+	answers map[*thread][]byte
+}
 
 const (
 	// clientID is the id of the client's process, which all its copies must share.
@@ -43,8 +48,8 @@ const (
 )
 
 var (
-	client   mailbox
-	launches = make(chan launch, 1)
+	client   = mailbox{answers: map[*thread][]byte{}}
+	launches = make(chan clientMessage, 1)
 	// onFirstRead, unless nil, takes the client's thread once that has loaded the adapter.
 	onFirstRead func(*thread)
 )
@@ -58,16 +63,23 @@ func (m *mailbox) read(data []byte) (int, syscall.Errno) {
 	if onFirstRead != nil {
 		onFirstRead(running)
 	}
+	if answer, isAwaited := m.answers[current]; isAwaited {
+		delete(m.answers, current)
+		return copy(data, answer), 0
+	}
 	return m.queue.read(data)
 }
 
 func (m *mailbox) write(data []byte) (int, syscall.Errno) {
-	var given launch
-	if check(json.Unmarshal(data, &given)); given.Command != nil {
+	var given clientMessage
+	switch check(json.Unmarshal(data, &given)); {
+	case given.Command != nil:
 		launches <- given
-	} else if given.Harmless != nil {
+	case given.Harmless != nil:
 		declareHarmless(given.Harmless)
-	} else {
+	case given.Limit != nil:
+		m.answers[current] = link.Request(link.Server, given.Limit)
+	default:
 		link.Send(link.Server, data)
 	}
 	return len(data), 0

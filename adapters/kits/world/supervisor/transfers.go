@@ -113,6 +113,7 @@ func (t *thread) send(f *file, data []byte, flags uint64, write func([]byte) (in
 		if done > 0 && f.events()&syscall.EPOLLERR != 0 { // the error is left for the next call
 			return 0
 		}
+		current = t
 		count, errno := write(data[done:])
 		if done += count; f.isStream && errno == 0 && done < len(data) {
 			return syscall.EAGAIN

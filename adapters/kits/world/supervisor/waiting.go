@@ -38,7 +38,7 @@ var (
 	wallClock time.Duration
 	// waiters are the threads that wait for a descriptor, a child or a signal.
 	waiters []*thread
-	// current is the thread for which a condition is tested, or a stream is read.
+	// current is the thread for which a condition is tested, or a stream is read or written.
 	current *thread
 )
 

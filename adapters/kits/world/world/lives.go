@@ -212,6 +212,7 @@ func (w *world) start(s *server) {
 		options.Exchanged = func() { w.spectra.noteStep(s.id) }
 	}
 	options.Receive[link.Server] = func(data []byte) { w.receive(s, decode(data)) }
+	options.Answer[link.Server] = w.answerLimit
 	options.Receive[link.Network] = func(data []byte) { w.network.Output(s.id, data) }
 	options.Answer[link.Network] = func(data []byte) []byte { return w.network.Answer(s.id, data) }
 	// This is the usual time of a sync. w.unit is the election timeout.

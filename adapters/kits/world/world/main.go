@@ -36,6 +36,7 @@
 //	setup.go     lets the adapter form the cluster
 //	schedule.go  the items; faults.go, clocks.go, upgrades.go, clients.go and members.go carry them out
 //	choices.go   the items for what Linux leaves open, such as the order of a directory
+//	limits.go    the sizes that the adapter lets the world choose, such as that of a batch
 //	loose.go     items that follow the leader, while a run is shortened
 //	history.go   the clients' operations, for the check of linearizability
 //	planner.go   chooses items by the seed, with features.go, workload.go and load.go; aims.go by what moments.go sees
@@ -89,6 +90,7 @@ type world struct {
 	minority
 	lateSnapshots
 	setUp
+	askedLimits
 	// firstProbe is the number of the first write that shows the current recovery.
 	firstProbe int
 	// traffic counts the packets of the current step of the fault-free phase.
@@ -119,6 +121,7 @@ func main() {
 	w := &world{clock: newClock(), command: absolute(os.Args[2:]), seed: seed, scene: sceneOf(seed), has: map[string]bool{}, conditions: map[string]bool{}}
 	w.reached, w.cutOff, w.firstProbe, w.sceneCount = map[string]bool{}, map[string]int{}, firstProbe, len(scenes)
 	w.submitted, w.lastRequest = map[string]*item{}, map[route]time.Duration{}
+	w.askedLimits = newAskedLimits()
 	w.weather, w.warnings, w.spectra = map[string]*item{}, map[string]string{}, openSpectra()
 	if text := steering.Setting("OPTIONS"); text != "" {
 		if err := json.Unmarshal([]byte(text), &w.options); err != nil {

@@ -131,7 +131,7 @@ func (w *world) noteWorld() {
 		typesAdvice = advise("name-message-types")
 	}
 	note("world", object{
-		"undecoded_advice": typesAdvice, "has_cut_value": w.hasCutValue,
+		"undecoded_advice": typesAdvice, "has_cut_value": w.hasCutValue, "limits": w.limitRanges,
 		"servers": w.Members, "spares": append([]int{}, w.Spares...), "election_timeout_ms": milliseconds(w.unit),
 		"has": has, "left_out": w.unreached(), "lacks": w.lacks(), "undecoded": w.recorder.Undecoded(), "warnings": w.warnings,
 		"work": w.lateWork(), "loaded": w.loaded, "disk_faults": w.diskFaultNames(),

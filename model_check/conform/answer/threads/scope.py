@@ -6,7 +6,7 @@ glue code, shows what it needs. So a pass must say which have applied, and which
 `model_check.world.judges.scope.CheckScope` has the counts.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 
 from model_check.conform.answer.left_out import disk_phrases
 from model_check.conform.threads import ThreadedOutcome, ThreadedWork
@@ -97,6 +97,8 @@ def scope_caveats(outcome: ThreadedOutcome) -> Iterator[Row]:
     if is_pass_like:
         yield from (("judges", _describe_judge(*it)) for it in judges_of(scope).items())
         yield "controls", describe_noticed(work.result.controls)
+        if scope.limits:
+            yield "varied", _describe_limits(scope.limits)
     elif work.wire_doubt:
         yield "hint", f"the messages were not judged in full, since {work.wire_doubt}"
     yield from warning_rows(outcome)
@@ -142,6 +144,16 @@ def _describe_judge(judge: str, checks: list[str]) -> str:
     if FIGURE_3.issubset(checks):
         checks = ["Figure 3", *(check for check in checks if check not in FIGURE_3)]
     return judge if checks == [judge] else f"{judge} ({', '.join(checks)})"
+
+
+def _describe_limits(limits: Mapping[str, tuple[int, int]]) -> str:
+    """Return the limits whose values differ between runs.
+
+    >>> _describe_limits({"page bytes": (64, 16384), "batch": (1, 8)})
+    'batch from 1 to 8; page bytes from 64 to 16,384'
+    """
+    ranges = sorted(limits.items())
+    return "; ".join(f"{name} from {least:,} to {usual:,}" for name, (least, usual) in ranges)
 
 
 def _describe_left_out(left_out: LeftOut) -> str:
