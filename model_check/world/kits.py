@@ -11,6 +11,7 @@ judges serve both, so they give each `Advice` as a key, and the user's `Kit` wor
 A new key needs words in both tables, as ``tests/world/test_kits.py`` checks.
 """
 
+from collections.abc import Callable
 from dataclasses import dataclass, field
 
 from model_check.support.advice import Advice, AdviceWords
@@ -28,6 +29,8 @@ class Kit:
     panics: str
     """The verb for a server that its runtime or a signal ends."""
     advice: AdviceWords = field(repr=False)
+    state_part: Callable[[str], str] = field(default=str, repr=False)
+    """Returns this kit's name for a field of the ``State`` in Go."""
 
     def worded(self, advice: Advice | None) -> str:
         """Return ``advice`` in words; empty if there is none, or if this kit cannot follow it."""
@@ -88,11 +91,10 @@ _GO_ADVICE = {
     "define-write": "give Write",
     "name-message-types": "name its types in Config.MessageTypes",
     "report-applied": "give Applied, or call Apply",
-    "report-log": "give a State with {0}",
     "report-only-effects": "call Apply only if a command takes effect",
     "report-restores": "call Restore when the Raft loads a snapshot",
     "report-restores-or-log": "call Restore, or report the Log",
-    "report-role": "give a State with {0}",
+    "report-state": "give a State with {0}",
     "show-writes": "give Read or Applied",
     # For a check that cannot pass.
     "decide-on-long-values": (
@@ -161,16 +163,15 @@ _PROGRAM_ADVICE = {
     "set-spares": "set Program.spares",
     "store-in-files": "store the state in files",
     "use-snapshot-threshold": "use Program.snapshot_threshold",
-    # For checks that do not apply. A program shows neither its log nor what it applies.
+    # For checks that do not apply. A program does not report each command that it applies.
     "define-read": "define Program.read",
     "define-write": "define Program.write",
     "name-message-types": "",
-    "report-applied": "",
-    "report-log": "",
+    "report-applied": "let Program.state return applied",
     "report-only-effects": "",
     "report-restores": "",
     "report-restores-or-log": "",
-    "report-role": "let Program.state return the term and the role",
+    "report-state": "let Program.state return {0}",
     "show-writes": "define Program.read",
     # For a check that cannot pass.
     "decide-on-long-values": (
@@ -190,7 +191,7 @@ _PROGRAM_ADVICE = {
     "show-anything": "define Program.read",
     "show-commits": "if the Raft commits, define Program.read",
     "show-leaders": "let Program.state return the term and the role",
-    "show-lost-entry": "define Program.read",
+    "show-lost-entry": "define Program.read, or let Program.state return log and commit",
     "show-progress": "let Program.write return only once the write is committed",
     "show-stale-read": "let Program.read return the key's last committed value",
     # For a finding.
@@ -202,4 +203,6 @@ _PROGRAM_ADVICE = {
 }
 
 GO_KIT = Kit(thread="goroutine", panics="panics", advice=_COMMON_ADVICE | _GO_ADVICE)
-PROGRAM_KIT = Kit(thread="thread", panics="crashes", advice=_COMMON_ADVICE | _PROGRAM_ADVICE)
+PROGRAM_KIT = Kit(
+    thread="thread", panics="crashes", advice=_COMMON_ADVICE | _PROGRAM_ADVICE, state_part=str.lower
+)

@@ -4,7 +4,8 @@ An adapter is a file with one subclass of `Program`. raft-ref makes an instance 
 of each server, on that server's simulated machine. So the instance reaches the server by its own
 client protocol, with any client library, and can read the server's files.
 
-`settings` loads and checks such a class, `values` converts what it returns, and `client` runs it.
+`settings` loads and checks such a class, and `client` runs it. `values`, `entries` and `states`
+convert what it returns.
 """
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -24,6 +25,18 @@ class State(NamedTuple):
     """A name such as ``"Leader"``, or whether the server itself believes that it leads `term`."""
     commit: int | None = None
     """The index of the last entry that it knows to be committed."""
+    voted_for: int | str | None = None
+    """The number or the address of the server that has its vote in `term`. None, 0, -1 and an
+    empty text mean none."""
+    log: Iterable[object] | None = None
+    """Its entries. Each is a pair of a term and a command, a dict or an object with a ``term``, or
+    only a term. raft-ref finds the clients' values in an entry's texts and bytes, so undo any
+    encoding such as Base64."""
+    first_index: int | None = None
+    """The index of the first entry of `log`, also if that is empty. Entries that have an ``index``
+    need none."""
+    applied: int | None = None
+    """The index of the last entry that its state machine has applied."""
 
 
 class Program:

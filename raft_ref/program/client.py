@@ -15,10 +15,13 @@ import time
 from _queue import SimpleQueue
 from _thread import start_new_thread
 from collections.abc import Callable, Iterable, Iterator
+from math import ceil
 from typing import Any, NoReturn
 
-from raft_ref.program import Program, State, values
+from raft_ref.program import Program, values
+from raft_ref.program.entries import VALUE
 from raft_ref.program.settings import defines, description, harmless_calls, load_program
+from raft_ref.program.states import StateChanges
 from raft_ref.program.values import STATE_RAISES, AdapterMistake, plain, require
 
 _SUPERVISOR = 3
@@ -26,6 +29,10 @@ _DIR = "/raft-ref/data"
 _CALL_TIMEOUT = 6
 """The time after which the world's clients give up, in election timeouts."""
 _SAMPLES_PER_TIMEOUT = 5
+_SYNCS_PER_PERIOD = 2
+"""Enough for a server that stores its vote, wins, and stores its first entry."""
+_MOST_PERIODS = 10
+"""The longest time between two samples."""
 _SHOWN_ERRORS = 3
 _LONGEST_ANSWER = 1 << 16
 _METHODS = {
@@ -246,7 +253,7 @@ def _answer(adapter: Program, request: dict[str, Any]) -> dict[str, object]:
             return value[: len("v0000")] if is_set else ""
         if kind == "read-all":
             texts = (values.text(method, it) for it in result)
-            return ",".join(re.findall(r"v\d{4}", " ".join(texts)))
+            return ",".join(VALUE.findall(" ".join(texts)))
         return values.text(method, result)
 
     return _attempt(call)
@@ -254,26 +261,39 @@ def _answer(adapter: Program, request: dict[str, Any]) -> dict[str, object]:
 
 def _sample(adapter: Program) -> None:
     """Report the changes of the server's state, for ever."""
-    known = dict[str, object]()
+    changes = StateChanges(adapter.hosts)
     errors = set[object]()
 
-    def sample() -> str:
-        state = adapter.state()
-        require(isinstance(state, State), f"state returns {state!r:.60}: return a State")
-        term = values.number("term", state.term)
-        commit = values.number("commit", state.commit)
-        report({"term": term, "role": values.role(state.role), "commit": commit})
+    def report(change: dict[str, object]) -> str:
+        if change:
+            _report(Change=change)
         return ""
 
-    def report(parts: dict[str, object]) -> None:
-        if change := {name: it for name, it in parts.items() if it not in (None, known.get(name))}:
-            known.update(change)
-            _report(Change=change)
+    for _ in _moments(adapter.election_timeout / _SAMPLES_PER_TIMEOUT, changes):
+        if error := _attempt(lambda: report(changes.take(adapter.state()))).get("Error"):
+            report(changes.take_error())
+            if changes.is_empty and error not in errors and len(errors) < _SHOWN_ERRORS:
+                errors.add(error)
+                os.write(2, f"{STATE_RAISES} {error}\n".encode())
 
+
+def _moments(period: float, changes: StateChanges) -> Iterator[None]:
+    """Yield whenever a sample is due: once in each period, and less often for a long log.
+
+    A vote or an entry may not last for a period. A server stores it at once, so its first syncs in
+    a period are moments, too.
+    """
     while True:
-        time.sleep(adapter.election_timeout / _SAMPLES_PER_TIMEOUT)
-        if (error := _attempt(sample).get("Error")) and "role" in known:
-            report({"role": "other"})  # the last role may be long over
-        elif error and not known and error not in errors and len(errors) < _SHOWN_ERRORS:
-            errors.add(error)
-            os.write(2, f"{STATE_RAISES} {error}\n".encode())
+        if not changes.has_stored_parts or changes.cost > 1:
+            time.sleep(period * min(changes.cost, _MOST_PERIODS))
+            yield
+            continue
+        end = time.monotonic() + period
+        for is_last in (False,) * _SYNCS_PER_PERIOD + (True,):
+            if (rest := end - time.monotonic()) <= 0:
+                break
+            if is_last:
+                time.sleep(rest)
+            else:
+                _report(AwaitsSync=ceil(rest * 1e9))
+            yield

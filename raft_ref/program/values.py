@@ -7,10 +7,12 @@ differently. `client` sends the plain forms on to the simulation.
 
 import os
 import re
+from collections.abc import Mapping
 from enum import Enum
 from typing import Any
 
 _ROLES = {"pre": "pre-candidate", "cand": "candidate", "lead": "leader", "follow": "follower"}
+_NO_VOTE = re.compile(r"(?i)|0|-\d*|none|nil|null|nobody")
 
 STATE_RAISES = "the adapter's state raises"
 """The mark by which the checker finds that error among the output of a server."""
@@ -60,12 +62,12 @@ def text(method: str, value: object) -> str:
     return str(found or "")
 
 
-def number(part: str, value: object) -> int | None:
-    """Return the term or the commit index of a state, which may be None."""
+def number(name: str, value: object) -> int | None:
+    """Return a term or an index, which may be None."""
     found = plain(value)
     require(
         found is None or (type(found) is int and found.bit_length() < 64),
-        f"State.{part} is {value!r:.60}, of type {type(value).__name__}: give an int below 2**63",
+        f"{name} is {value!r:.60}, of type {type(value).__name__}: give an int below 2**63",
     )
     return None if found is None else int(found)
 
@@ -88,3 +90,21 @@ def role(value: object) -> str | None:
     stems = [re.sub("^(raft)?_?(state|role)?[_.]?", "", str(it).lower()) for it in names]
     fitting = (known for it in stems for start, known in _ROLES.items() if it.startswith(start))
     return next(fitting, "other")
+
+
+def vote(value: object, hosts: Mapping[int, str]) -> int | str | bool:
+    """Return the number of the server that has got a vote, a name that fits no server, or False.
+
+    >>> [vote(it, {1: "10.0.0.1"}) for it in (1, "1", "10.0.0.1:7000", "node-a", None, -1, "")]
+    [1, 1, 1, 'node-a', False, False, False]
+    """
+    found = plain(value)
+    require(
+        found is None or type(found) in (int, str),
+        f"State.voted_for is {value!r:.60}: give the number or the address of a server, or None",
+    )
+    name = str(found)
+    for server, host in hosts.items():
+        if name == str(server) or name.partition(":")[0] == host:
+            return server
+    return False if _NO_VOTE.fullmatch(name) else name

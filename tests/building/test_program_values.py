@@ -30,14 +30,14 @@ Letter = StrEnum("Letter", {"L": "leader", "F": "follower"})
 
 @pytest.mark.parametrize("given", [2, Int64(2), Code(2), np.uint64(2), np.int8(2), np.array(2)])
 def test_an_integer_of_any_type_is_a_plain_one(given):
-    found = values.number("term", given)
+    found = values.number("State.term", given)
     assert (found, type(found), values.word(given)) == (2, int, "2")
 
 
 @pytest.mark.parametrize("given", [True, np.True_, 2.5, "2", 2**63])
 def test_no_other_value_is_a_term(given):
     with pytest.raises(AdapterMistake, match=f"State.term is .* of type {type(given).__name__}"):
-        values.number("term", given)
+        values.number("State.term", given)
 
 
 @pytest.mark.parametrize(

@@ -72,7 +72,7 @@ def test_the_texts_of_the_world_name_no_part_of_an_adapter():
         (GO_KIT, "give a State with Term, Role, Log, Commit", "remove Resets from Config.Without"),
         (
             PROGRAM_KIT,
-            "let Program.state return the term and the role",
+            "let Program.state return term, role, log, commit",
             "remove resets from Program.without",
         ),
     ],
@@ -101,4 +101,4 @@ def test_advice_that_a_kit_cannot_follow_is_left_out():
     refusal = read_refusal(json.dumps(note))
     assert refusal.worded(GO_KIT) == "it ends\nbye"
     assert refusal.worded(PROGRAM_KIT) == "it ends: a server must stay in the foreground\nbye"
-    assert PROGRAM_KIT.worded(Advice("report-log", ("Log",))) == ""
+    assert PROGRAM_KIT.worded(Advice("report-restores")) == ""

@@ -10,8 +10,8 @@ injected. The seed and the schedule repeat the run, and any part of a schedule i
 ``spec/formats/run_format.md``.
 
 - `notes`: the types of the world's notes.
-- `run`: the entry point, which applies `clients` with `effects`, `states` with `restarts` and
-  `applied`, and `messages` to a run.
+- `run`: the entry point, which applies `clients` with `effects`, `states` with `restarts`,
+  `applied` and `applied_index`, and `messages` to a run.
 - `failures`: panics, endless loops and stalls, with their stacks.
 - `remarks`: what the states add to a finding. `samples` infers from them how the Raft counts.
 - `file_calls`: the code behind a lost write or a failed call. `declines`: what the system calls

@@ -93,6 +93,10 @@ class WorldNote(Note, kw_only=True):
     ignores_messages: bool = False
     doubts_states: bool = False
     """Whether a sample may mix older and newer values, as the status page of a program may."""
+    polls_states: bool = False
+    """Whether a server's state may change many times between two samples, and stay unseen."""
+    allows_snapshots: bool = True
+    """False if the adapter declares that its Raft takes none."""
     at_least_once: bool = False
     """Whether the adapter allows a write to take effect several times."""
     undecoded: str = ""
@@ -219,6 +223,8 @@ class StateNote(ServerNote, kw_only=True):
     vote: int | str | UnsetType | None = UNSET
     role: str | UnsetType = UNSET
     commit: int | UnsetType = UNSET
+    applied: int | UnsetType = UNSET
+    """The index of the last applied entry."""
     log: LogChange | UnsetType | None = UNSET
     """None if it is no longer known, as for an empty log whose entries would have the indexes."""
 

@@ -24,9 +24,10 @@ class _Binding(NamedTuple):
 
 
 def restart_findings(
-    notes: Sequence[Note], leaders: Mapping[int, StateNote]
+    notes: Sequence[Note], leaders: Mapping[int, StateNote], *, is_polled: bool = False
 ) -> Iterator[RunFinding]:
-    """Yield each sample that falls back behind an earlier life. ``leaders`` has the elections."""
+    """Yield each sample that falls back behind an earlier life. ``leaders`` has the elections that
+    the samples show. If those are polled, they may show one late, or never."""
     # For each life, the time up to which its state has had the time to reach the disk.
     settled = {note.life_id: note.until for note in notes_of(SettledNote, notes)}
     initial = dict[int, int]()
@@ -46,6 +47,8 @@ def restart_findings(
             # Some Rafts note the leader of their term as their vote.
             leader = leaders.get(term)
             follows = leader is not None and leader.server == vote and leader.t <= note.t
+            if is_polled and vote != server:
+                follows = leader is None or leader.server == vote
             has_other_vote = old.vote != vote and None not in (old.vote, vote) and not follows
             if term < old.term:
                 yield _finding("RESTART-TERM", old, note, f"is in term {term}")

@@ -26,6 +26,7 @@ from model_check.linearizability.judging import verdict_of
 from model_check.linearizability.vacuity import history_milestones
 from model_check.world.harness import Harness
 from model_check.world.judges.applied import AppliedJudge
+from model_check.world.judges.applied_index import BEYOND_COMMIT, WENT_BACK, applied_index_findings
 from model_check.world.judges.clients import ClientJudge, ValueOrder, with_repetitions
 from model_check.world.judges.declines import DeclinedCalls
 from model_check.world.judges.effects import (
@@ -97,6 +98,7 @@ _CHECKS_BY_KEY = {
     "minority": "",
     **dict.fromkeys((LOST_WRITE, REPEATED_WRITE, "wrong-comparison"), "acknowledged writes"),
     **dict.fromkeys(("applied-entry", "skipped", "repeated"), "applied entries"),
+    **dict.fromkeys((WENT_BACK, BEYOND_COMMIT), "applied index"),
 }
 """The check behind a finding, by the key that says in which way the finding breaks its rule."""
 
@@ -213,17 +215,19 @@ class _Judges:
                 ended.wire, items, harness.allowed, harness.unchecked, formed, undecoded
             )
         )
-        self._states = states = StateJudge(notes, has_disk_faults=bool(world.disk_faults))
-        may_send_snapshots = self._messages.may_have_snapshots or bool(world.undecoded)
-        self._applied = AppliedJudge(
-            [*notes_of(AppliedNote, notes)],
-            states.lives,
-            may_snapshot=states.has_compaction or (harness.may_snapshot and may_send_snapshots),
+        self._states = states = StateJudge(
+            notes, has_disk_faults=bool(world.disk_faults), is_polled=world.polls_states
         )
+        may_send_snapshots = self._messages.may_have_snapshots or bool(world.undecoded)
+        may_snapshot = states.has_compaction or (harness.may_snapshot and may_send_snapshots)
+        self._applied = AppliedJudge(
+            [*notes_of(AppliedNote, notes)], states.lives, may_snapshot=may_snapshot
+        )
+        self._may_snapshot = may_snapshot and (states.has_compaction or world.allows_snapshots)
         self._all_applied = [pair for it in self._applied.segments for pair in it.values]
         self._whole: list[ValueOrder] = [it.values for it in self._applied.whole_segments]
         """The orders of values that begin with the log, and have no gap."""
-        if not states.alters_entries:
+        if not (states.alters_entries or world.doubts_states):
             self._whole += (it.committed for it in states.lives.values() if not it.is_compacted)
             self._whole.append([*states.first_committed])
         self._acknowledged = {note.value for note in notes_of(AcknowledgedNote, notes)}
@@ -313,19 +317,23 @@ class _Judges:
             effects += repeated_applications(self._repetitions, self._notes)
         if self._world.at_least_once:
             effects = [it for it in effects if it.signature.key != REPEATED_WRITE or it is answer]
-        effects += () if self._world.doubts_states else self._restart_findings()
+        effects += () if self._world.doubts_states else self._findings_over_time()
         effects = [with_advice(it, self._kit) for it in effects]
         # Keep the earliest finding of each rule and key: it overwrites the later ones.
         latest_first = sorted(effects, key=lambda finding: -finding.time)
         yield from {(it.rule, it.signature.key): it for it in latest_first}.values()
         yield from failure_findings(self._notes, self._kit)
 
-    def _restart_findings(self) -> Iterator[RunFinding]:
+    def _findings_over_time(self) -> Iterator[RunFinding]:
+        """Yield the findings that compare the samples of one server."""
+        yield from applied_index_findings(self._notes, may_snapshot=self._may_snapshot)
         # After damage, a server may have lost what it had stored.
         conditions = {_decoded(text)["name"] for text in self._ended.notes.get("condition", ())}
         if conditions.isdisjoint(_DAMAGE):
             by_messages = {it.rule for it in self._messages.findings}
-            restarts = restart_findings(self._notes, self._states.elections)
+            restarts = restart_findings(
+                self._notes, self._states.elections, is_polled=self._world.polls_states
+            )
             yield from (it for it in restarts if it.rule not in by_messages)
 
     @cached_property
@@ -333,12 +341,15 @@ class _Judges:
         """The violations that rest only on samples which may be inexact."""
         if not self._world.doubts_states:
             return []
-        return [*self._states.findings, *self._restart_findings()]
+        # Keep the first of each rule, since a wrong part shows in many samples.
+        found = [*self._states.findings, *self._findings_over_time()]
+        return [*{it.rule: it for it in reversed(found)}.values()][::-1]
 
     def _orders(self) -> Iterator[ValueOrder]:
         """Yield all orders in which lives have applied or committed values."""
         yield from (segment.values for segment in self._applied.segments)
-        yield from (life.committed for life in self._states.lives.values())
+        if not self._world.doubts_states:
+            yield from (life.committed for life in self._states.lives.values())
 
     def _reasons(self) -> Iterator[str]:
         yield from self._ended.notes.get("cut", ())
@@ -360,6 +371,7 @@ class _Judges:
             "acknowledged writes": self._acknowledged and shows_values,
             **dict.fromkeys(self._states.properties, True),
             "applied entries": self._all_applied,
+            "applied index": any((it.applied or 0) > 0 for it in self._states.lives.values()),
             "state machines": "local" in (self._world.has or ())
             and "recovered" in self._ended.notes,
             "messages": not self._messages.obstacle,

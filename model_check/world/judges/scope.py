@@ -131,8 +131,8 @@ class CheckScope:
             yield Omission(what="acknowledged writes", advice=advice)
         if missing := [name for name in _STATE_PARTS if not self.checks[name]]:
             what = "states" if len(missing) == len(_STATE_PARTS) else listed(missing, 4)
-            yield Omission(what=what, advice=_advice_on_state(missing))
-        if not self.checks["applied entries"]:
+            yield Omission(what=what, advice=_advice_on_state(missing, self.kit))
+        if not (self.checks["applied entries"] or self.checks["applied index"]):
             yield Omission(what="applied entries", advice=Advice("report-applied"))
         elif self._unjudged_gaps:
             why = f"a snapshot may explain them in {self._unjudged_gaps:,} runs"
@@ -149,10 +149,10 @@ class CheckScope:
             yield Omission(what=what, why=self._wire_obstacles.most_common(1)[0][0])
 
 
-def _advice_on_state(unchecked: Sequence[str]) -> Advice:
+def _advice_on_state(unchecked: Sequence[str], kit: Kit) -> Advice:
     """Return which parts of its state a server must show for the ``unchecked`` properties."""
     shown = {part for name in FIGURE_3 - {*unchecked} for part in _STATE_PARTS[name]}
     needed = dict.fromkeys(part for name in unchecked for part in _STATE_PARTS[name])
     lacking = [part for part in needed if part not in shown]
-    parts = (", ".join(lacking) or "all parts",)
-    return Advice("report-role", parts) if "Role" in lacking else Advice("report-log", parts)
+    parts = (", ".join(map(kit.state_part, lacking)) or "all parts",)
+    return Advice("report-state", parts)

@@ -10,10 +10,12 @@ memory, so each check allows for these differences:
 - A restart loses what was not stored, so a log is compared only with those of running servers.
 - The first entry of a compacted log may be a placeholder, and is ignored.
 - A server may adopt a term before another goroutine ends its leadership. So a leader that may have
-  won an earlier term leads its present term only once its vote or a new entry shows that.
+  won an earlier term leads its present term only once its vote or a new entry shows that, or it
+  still commits in that role an election timeout later.
 - A Raft may drop the command of an entry from memory, or add a result to it.
 - A follower's commit index may exceed its log, and its term may be older than its commits.
 - A follower may take a snapshot's commit index before the snapshot replaces its log.
+- An applied entry counts as committed, even if the commit index is lower, as after a restart.
 - After an error of its storage, a leader may take back entries that are not committed.
 
 An entry is a pair: ``entry[0]`` is its term, and ``entry[1]`` the clients' values in it, or None. A
@@ -38,6 +40,7 @@ from model_check.world.judges.notes import (
     Note,
     ReportedEntry,
     StateNote,
+    WorldNote,
     notes_of,
     values_in,
 )
@@ -63,6 +66,7 @@ class ReportedLife:
     vote: int | str | None = None
     role: str = ""
     commit: int | None = None
+    applied: int | None = None
     log: dict[int, ReportedEntry] = field(default_factory=dict)
     """The entries by index, in order."""
     has_log: bool = False
@@ -70,12 +74,38 @@ class ReportedLife:
     """Whether its log has ever lacked its beginning."""
     leads: int | None = None
     """The term of which it is the leader."""
+    claims_since: float | None = None
+    """The time since which it has the role leader in its term, unless it had it in the last too."""
     checked: int = -1
     """The index up to which its committed entries have been compared with those of the others."""
     committed: list[tuple[str, StateNote]] = field(default_factory=list)
     """The clients' values in its committed entries, each with the sample that first shows that."""
     leaderships: list[list[float]] = field(default_factory=list)
     """The times of the first and the last sample of each period in which it has led."""
+
+    def update(self, note: StateNote, commit_excess: int) -> None:
+        """Take all parts of a sample but its log; see `numbering` for ``commit_excess``."""
+        was_leader = self.role == "leader"
+        self.term = self.term if note.term is UNSET else note.term
+        self.vote = self.vote if note.vote is UNSET else note.vote
+        self.role = self.role if note.role is UNSET else note.role
+        self.commit = self.commit if note.commit is UNSET else note.commit - commit_excess
+        self.applied = self.applied if note.applied is UNSET else note.applied - commit_excess
+        if self.role == "leader" and not was_leader:
+            self.claims_since = note.t
+        elif self.role != "leader" or note.term is not UNSET:
+            self.claims_since = None
+        if self.role != "leader" or self.term != self.leads:
+            self.leads = None
+
+    @property
+    def final_index(self) -> int | None:
+        """The highest index that it has committed or applied."""
+        return max((it for it in (self.commit, self.applied) if it is not None), default=None)
+
+    def verb_for(self, index: int) -> str:
+        """Return what it does with the entry at an index up to `final_index`."""
+        return "commits" if self.commit is not None and index <= self.commit else "applies"
 
 
 class _Commit(NamedTuple):
@@ -85,6 +115,7 @@ class _Commit(NamedTuple):
     term: int
     """No leader of a later term may lack it."""
     note: StateNote
+    verb: str
 
 
 def entry_text(entry: ReportedEntry | None) -> str:
@@ -98,9 +129,12 @@ def entry_text(entry: ReportedEntry | None) -> str:
 
 class StateJudge:
     """Follows the samples of a run on construction, and keeps the first finding of each kind. With
-    ``has_disk_faults``, it also checks the order of terms within a log that a restart loads."""
+    ``has_disk_faults``, it also checks the order of terms within a log that a restart loads.
+    ``is_polled`` says that whole states may lie between two samples, such as an uncompacted log."""
 
-    def __init__(self, notes: Sequence[Note], *, has_disk_faults: bool = False) -> None:
+    def __init__(
+        self, notes: Sequence[Note], *, has_disk_faults: bool = False, is_polled: bool = False
+    ) -> None:
         self._has_disk_faults = has_disk_faults
         self._failed = set[LifeId]()
         """The lives whose storage has returned an error."""
@@ -112,9 +146,12 @@ class StateJudge:
         """By server, its life that has not ended."""
         self._findings: dict[str, RunFinding] = {}
         self._highest_term = 0
+        self._timeout = next((it.election_timeout_ms for it in notes_of(WorldNote, notes)), 0)
         # This Raft's first index, and 1 if its commit index counts entries that are numbered from
         # 0.
         self._origin, self._commit_excess = numbering(notes)
+        if is_polled:
+            self._origin = min(self._origin, 1)
         changes = (note.log for note in notes_of(StateNote, notes) if note.log)
         self.has_compaction = any(change.first > self._origin for change in changes)
         """Whether some log has lacked its beginning."""
@@ -176,14 +213,8 @@ class StateJudge:
         earliest = life.term
         if earliest is not None and life.role == "follower":
             earliest += 1
-        if note.term is not UNSET:
-            life.term = note.term
-            self._highest_term = max(self._highest_term, note.term)
-        life.vote = life.vote if note.vote is UNSET else note.vote
-        life.role = life.role if note.role is UNSET else note.role
-        life.commit = life.commit if note.commit is UNSET else note.commit - self._commit_excess
-        if life.role != "leader" or life.term != life.leads:
-            life.leads = None
+        life.update(note, self._commit_excess)
+        self._highest_term = max(self._highest_term, life.term or 0)
         had_log = life.has_log
         added = self._change_log(life, note, note.log) if note.log else []
         if note.log is None:
@@ -196,7 +227,8 @@ class StateJudge:
         is_new_leader &= life.term is not None
         # It has won this very term if it voted for itself, or cannot have won an earlier one.
         has_won = life.vote == life.server or not self._may_have_won(life, earliest)
-        if is_new_leader and ((has_won and not was_leader) or self._creates_entry(life, added)):
+        has_won = (has_won and not was_leader) or self._keeps_committing(life, note)
+        if is_new_leader and (has_won or self._creates_entry(life, added)):
             life.leaderships.append([note.t, note.t])
             self._elect(life, note)
         elif life.leads is not None and life.has_log and not had_log:
@@ -217,6 +249,14 @@ class StateJudge:
         terms = range(max(earliest, 1), life.term or 0) if earliest is not None else ()
         winners = (self.elections.get(term) for term in terms)
         return any(it is None or it.server == life.server for it in winners)
+
+    def _keeps_committing(self, life: ReportedLife, note: StateNote) -> bool:
+        """Return whether a server has claimed to lead for longer than a deposed leader would, and
+        still runs. After a term without a winner, nothing else may show its election: a role that
+        is a bool hides that it was a candidate."""
+        if life.claims_since is None or note.commit is UNSET:
+            return False
+        return 0 < self._timeout <= note.t - life.claims_since
 
     def _change_log(self, life: ReportedLife, note: StateNote, change: LogChange) -> list[int]:
         """Apply a change, check it if a leader makes it, and return the indexes of new entries."""
@@ -349,25 +389,28 @@ class StateJudge:
 
     def _take_commits(self, life: ReportedLife, note: StateNote) -> None:
         """Compare the entries that ``life`` newly takes as committed with those of the others."""
-        if life.commit is None or life.commit <= life.checked or life.commit not in life.log:
+        # After a snapshot, the applied entry may be beyond the log, and the committed one not.
+        ends = (it for it in (life.final_index, life.commit) if it in life.log)
+        if (end := next(ends, None)) is None or end <= life.checked:
             return
         # A follower's own term may be older than the commit, so take the latest possible one.
         term = self._highest_term if life.leads is None else life.leads
-        for index in range(max(life.checked + 1, next(iter(life.log))), life.commit + 1):
+        for index in range(max(life.checked + 1, next(iter(life.log))), end + 1):
             entry = life.log[index]
             known = self.commits.get(index)
             if known and known.entry != entry and self._awaits_snapshot(life, note):
                 life.checked = index - 1
                 return
             life.committed += ((value, note) for value in values_in(entry[1]))
-            commit = _Commit(entry, term, note)
+            commit = _Commit(entry, term, note, life.verb_for(index))
             first = self.commits.setdefault(index, commit)
             if first.entry != entry:
+                done = "committed" if first.verb == "commits" else "applied"
                 self._report(
                     "StateMachineSafety",
                     "committed-entry",
-                    f"server {note.server} commits {entry_text(entry)} at index {index}, where "
-                    f"server {first.note.server} has committed {entry_text(first.entry)}",
+                    f"{_commit_moment(index, commit).text}, where server {first.note.server} has "
+                    f"{done} {entry_text(first.entry)}",
                     note,
                     _commit_moment(index, first),
                 )
@@ -375,7 +418,7 @@ class StateJudge:
                 # A later leader that is gone again loses nothing.
                 for other in self.running.values():
                     self._check_completeness(other, index, commit, note)
-        life.checked = life.commit
+        life.checked = end
 
     def _awaits_snapshot(self, life: ReportedLife, note: StateNote) -> bool:
         """Return whether the next change of a follower's log replaces it by a snapshot of all that
@@ -387,7 +430,7 @@ class StateJudge:
         change = next((it for it in own if it is not UNSET), UNSET)
         if change is UNSET:
             return any(it.life_id == note.life_id for it in self._ends)
-        return change is None or change.first >= (life.commit or 0)
+        return change is None or change.first >= (life.final_index or 0)
 
     def _check_completeness(
         self, life: ReportedLife, index: int, commit: _Commit, now: StateNote
@@ -445,7 +488,8 @@ def _require_indexes(
         if entries[0] not in after and entries[-1] in after:
             raise TargetError(
                 f"the log of server {server} has lost its first {shift} entries, and the others "
-                "have moved to lower indexes: let State.FirstIndex follow the Raft's snapshots"
+                "have moved to lower indexes: let State.FirstIndex, or in Python first_index, "
+                "follow the Raft's snapshots"
             )
 
 
@@ -455,4 +499,5 @@ def _moment(note: StateNote, text: str) -> Moment:
 
 def _commit_moment(index: int, commit: _Commit) -> Moment:
     entry = entry_text(commit.entry)
-    return _moment(commit.note, f"server {commit.note.server} commits {entry} at index {index}")
+    text = f"server {commit.note.server} {commit.verb} {entry} at index {index}"
+    return _moment(commit.note, text)

@@ -198,6 +198,8 @@ type Change struct {
 	Role   string     `json:"role,omitempty"`
 	Commit *int64     `json:"commit,omitempty"`
 	Log    *LogChange `json:"log,omitempty"`
+	// Applied is the index of the last applied entry, which only a program's state has.
+	Applied *int64 `json:"applied,omitempty"`
 	// LosesLog is set if the log can no longer be told, such as an empty one without a first index.
 	LosesLog bool `json:"loses_log,omitempty"`
 	// HasGap says that the log has begun to skip an index, and so cannot be reported.

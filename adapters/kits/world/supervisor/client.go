@@ -14,6 +14,7 @@ import (
 	"os"
 	"strconv"
 	"syscall"
+	"time"
 	"unsafe"
 
 	"raftref/goroutines/link"
@@ -29,6 +30,8 @@ type clientMessage struct {
 	Harmless map[string]syscall.Errno
 	// Limit is a protocol.Limit, which may come at any time.
 	Limit json.RawMessage
+	// AwaitsSync lets the writing thread wait for at most that long, until the server has synced a file.
+	AwaitsSync time.Duration
 }
 
 // A mailbox is the client's descriptor 3. It reads the protocol.Setup and then each protocol.Request as a line.
@@ -36,6 +39,9 @@ type clientMessage struct {
 type mailbox struct {
 	queue
 	answers map[*thread][]byte
+	// syncs counts those of the server, once the client has waited for one.
+	syncs       int
+	awaitsSyncs bool
 }
 
 const (
@@ -79,10 +85,22 @@ func (m *mailbox) write(data []byte) (int, syscall.Errno) {
 		declareHarmless(given.Harmless)
 	case given.Limit != nil:
 		m.answers[current] = link.Request(link.Server, given.Limit)
+	case given.AwaitsSync > 0:
+		before := m.syncs
+		m.awaitsSyncs = true
+		current.await(deadlineAfter(given.AwaitsSync), func() bool { return m.syncs > before })
 	default:
 		link.Send(link.Server, data)
 	}
 	return len(data), 0
+}
+
+// seeSync takes the end of a thread's sync.
+func (m *mailbox) seeSync(t *thread) {
+	if m.awaitsSyncs && !t.isClient {
+		m.syncs++
+		changed()
+	}
 }
 
 // startClient starts this life's copy of the client, which first runs when the caller blocks.

@@ -392,7 +392,9 @@ func init() {
 		forward := forwardBy(name, "fd")
 		on(name, func(t *thread, a args) int64 {
 			t.usableFile(a.int(0))
-			return forward(t, a)
+			result := forward(t, a)
+			client.seeSync(t)
+			return result
 		})
 	}
 	seek := forwardBy("lseek", "fd n n")

@@ -136,6 +136,7 @@ func (w *world) noteWorld() {
 		"has": has, "left_out": w.unreached(), "lacks": w.lacks(), "undecoded": w.recorder.Undecoded(), "warnings": w.warnings,
 		"work": w.lateWork(), "loaded": w.loaded, "disk_faults": w.diskFaultNames(),
 		"scenes": w.sceneCount, "at_least_once": w.AtLeastOnce, "ignores_messages": w.IgnoreMessages, "doubts_states": w.DoubtsStates,
+		"polls_states": w.IsProgram, "allows_snapshots": w.allows(protocol.Snapshots),
 	})
 }
 

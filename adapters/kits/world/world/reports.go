@@ -120,6 +120,9 @@ func (w *world) changed(s *server, change *protocol.Change) {
 		fields["role"], l.role, l.roleSince = change.Role, change.Role, now()
 		l.seemsLeader = change.Role == protocol.Leader
 	}
+	if change.Applied != nil {
+		fields["applied"] = *change.Applied
+	}
 	if change.HasGap {
 		w.warn("gap", "a log skips an index, and is not judged meanwhile. If the Raft does not go by the entries' indexes, set State.FirstIndex")
 	}
@@ -163,7 +166,8 @@ func (w *world) changed(s *server, change *protocol.Change) {
 	if (w.haveEnded || len(w.cutOff) > 0) && w.showsCommit {
 		for i, entry := range l.log[:max(0, min(int64(len(l.log)), l.commit-l.first+1))] {
 			l.committedProbe = l.committedProbe || w.hasProbe(entry.Values)
-			if l.first+int64(i) < l.commit || !(w.commitsFromZero && w.hasEntryAtZero) {
+			isCommitted := l.first+int64(i) < l.commit || !(w.commitsFromZero && w.hasEntryAtZero)
+			if isCommitted && !w.DoubtsStates {
 				w.seeCommitted(entry.Values, "commits")
 			}
 		}

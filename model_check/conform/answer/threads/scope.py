@@ -32,7 +32,7 @@ def judges_of(scope: CheckScope) -> dict[str, list[str]]:
     """Return the judges that have applied to any run, each with its checks."""
     checks = {
         "clients": ["reads", "acknowledged writes"],
-        "states": [*sorted(FIGURE_3), "applied entries", "state machines"],
+        "states": [*sorted(FIGURE_3), "applied entries", "applied index", "state machines"],
         "messages": ["messages"],
     }
     applied = {judge: [it for it in own if scope.checks[it]] for judge, own in checks.items()}
