@@ -62,9 +62,9 @@ def with_locations[OutcomeT: CheckOutcome[Any, Any]](
     except (*_ERRORS, KeyboardInterrupt) as error:
         reason = str(error) or "interrupted"
     causes = tuple(replace(cause, location=found.get(cause.number)) for cause in outcome.causes)
-    empty = [number for number, it in found.items() if not (it.functions or it.stack)]
+    empty = [number for number, it in found.items() if it.is_empty]
     if empty and not reason:
-        reason = f"the run of cause {empty[0]} shows no line of the Raft's own source"
+        reason = f"nothing in the run of cause {empty[0]} points to a line of the Raft's own source"
     is_complete = len(found) - len(empty) == len(causes)
     return replace(outcome, causes=causes, why_unlocated="" if is_complete else reason)
 

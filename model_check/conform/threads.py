@@ -52,7 +52,7 @@ from model_check.support.deadline import Deadline, enforced
 from model_check.world.against import ThreadedBase
 from model_check.world.calm import CALM_RUNS, Calibration, calibrated
 from model_check.world.controls import control_results
-from model_check.world.evidence import can_locate, threaded_evidence
+from model_check.world.evidence import can_locate, program_locations, threaded_evidence
 from model_check.world.examples.saved import Replay, SavedRun, saved_text
 from model_check.world.functions import has_snapshots, unshared_functions
 from model_check.world.harness import Harness
@@ -383,21 +383,25 @@ class ThreadedCheck:
 
     def _located(self, outcome: ThreadedOutcome, base: BuiltBase | None = None) -> ThreadedOutcome:
         """Return ``outcome`` with the places in the target's source at which to look."""
+        harness = outcome.work.result.search.harness
 
         def locations() -> Iterator[CauseLocation]:
             own = (it for it in outcome.causes if not any(bug.dependency for bug in it.known))
-            if causes := [cause for cause in own if can_locate(cause.worst)]:
+            causes = [cause for cause in own if can_locate(cause.worst)]
+            if causes and harness.is_program:
+                with self.observer.status("explaining the findings") as update:
+                    yield from program_locations(causes, harness, self.session.scratch(), update)
+            elif causes:
                 build = self.target.probed_for_locating(self.options.settings, self.session)
                 with self.observer.status("locating the findings in the source") as update:
-                    harness = outcome.work.result.search.harness
                     scratch = self.session.scratch()
                     evidence = threaded_evidence(causes, harness, build, scratch, update)
                     yield from map(Locator(build, base).location, evidence)
 
-        if not self.target.has_sources:
+        if not (self.target.has_sources or harness.is_program):
             return outcome
         # A library's crash is located from its stack, but the world must make further runs.
-        deadline = self.options.deadline() if outcome.work.result.search.harness.is_world else None
+        deadline = self.options.deadline() if harness.is_world else None
         return with_locations(outcome, locations(), deadline)
 
 

@@ -30,10 +30,12 @@ def with_location(cause: Cause, location: CauseLocation) -> Cause:
 
 
 def location_rows(location: CauseLocation) -> Iterator[Row]:
-    """Yield the stack of a crash, the places to look at, and where a base acts differently."""
+    """Yield the stack of a crash, the places to look at, what else the run shows, and where a
+    base acts differently."""
     yield "stack", " < ".join(place.brief for place in location.stack)
     separator = "; " if any(place.reason for place in location.functions) else ", "
     yield "look at", separator.join(place.brief for place in location.functions)
+    yield from ((it.kind, it.text) for it in location.observations)
     if location.diverges_at:
         yield "base", f"first acts differently at action {location.diverges_at}"
 

@@ -6,7 +6,7 @@ the places. The docstrings of the structs become descriptions in the JSON schema
 
 from collections.abc import Sequence
 from pathlib import Path
-from typing import NamedTuple
+from typing import Literal, NamedTuple
 
 from msgspec import Struct, structs
 
@@ -45,6 +45,18 @@ class Clue(NamedTuple):
     reason: str
     is_of_error: bool = False
     """Whether the call has failed, so that the function to look at is the one that handles that."""
+    is_of_wait: bool = False
+    """Whether the call has not returned, so that the function to look at is the Raft's caller of a
+    general helper, such as a transport."""
+
+
+class Observation(Struct, frozen=True, forbid_unknown_fields=True):
+    """A fact of a run that helps to find a cause, but is no place in the source."""
+
+    kind: Literal["waits", "repeats", "file", "call", "output"]
+    """A thread that is stuck, an error that keeps coming back, the last calls on a file, a system
+    call that has failed, or a printed line."""
+    text: str
 
 
 class CauseLocation(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
@@ -53,12 +65,19 @@ class CauseLocation(Struct, frozen=True, kw_only=True, forbid_unknown_fields=Tru
     cause: int
     """The number of the cause in the answer, from 1."""
     functions: Sequence[CodePlace] = ()
-    """The places with a known part in its run, and then the functions that most set that run apart
-    from passing runs."""
+    """The places with a known part in its run. For a stepped Raft, the functions follow that most
+    set that run apart from passing runs."""
     stack: Sequence[CodePlace] = ()
     """The library's frames at a crash, the innermost first."""
     diverges_at: int | None = None
     """The first action on which the base of `--against` visibly does something else."""
+    observations: Sequence[Observation] = ()
+    """For a Raft with goroutines or a Linux program, what else its run shows of the cause."""
+
+    @property
+    def is_empty(self) -> bool:
+        """Whether it says nothing about the cause."""
+        return not (self.functions or self.stack or self.observations)
 
     def below(self, folder: Path) -> CauseLocation:
         """Return the location with ``folder`` before each path."""

@@ -5,10 +5,11 @@ run. `stepped_evidence` gathers it for a stepped Raft, by the runs of `recording
 for a Python step function; and `model_check.world.evidence` for a Raft with threads. No verdict
 depends on any of this.
 
-The locator combines four sources:
+The locator combines five sources:
 
 - `slicing` finds the statements that the broken rule is about, which `topics` describes.
 - `ranking` orders functions by what sets the run apart: spectrum-based fault localisation.
+- `contrast` finds the `branches` that a run with goroutines takes, and passing runs seldom do.
 - `model_check.building.stacks` reads the stack of a crash.
 - `model_check.building.changes` compares the sources with those of the base.
 """

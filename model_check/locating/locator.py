@@ -5,13 +5,13 @@ repeats the run of a finding on a build with *probes*, which note the *blocks* o
 step executes. It gives that `Evidence` to `Locator.location`, which lists in this order:
 
 1. the functions that differ from the base, if there is one;
-2. the lines with a known part in the run: a `Clue`, the site of a crash, or a statement that does
-   what the broken rule is about;
-3. the functions that this run executes, and passing runs seldom do.
+2. the lines with a known part in the run: a `Clue`, the site of a crash, a statement that does what
+   the broken rule is about, or a branch that passing runs seldom take (`contrast`);
+3. for a stepped Raft, the functions that this run's steps execute, and passing steps seldom do.
 """
 
 import re
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence, Set
 from dataclasses import dataclass
 from functools import cache, cached_property
 
@@ -20,9 +20,10 @@ from msgspec import structs
 from model_check.building.base import BuiltBase
 from model_check.building.changes import changed_lines
 from model_check.building.probed import CodeFilter, ProbedBuild
-from model_check.building.source_code import SourceFunction
-from model_check.findings.location import CauseLocation, Clue, CodePlace
-from model_check.locating.ranking import FunctionRanking, SuspectFunction, WeightedRun
+from model_check.building.source_code import SourceFunction, code_lines
+from model_check.findings.location import CauseLocation, Clue, CodePlace, Observation
+from model_check.locating.contrast import RunContrast, Sign, SuspectBranch, suspect_branches
+from model_check.locating.ranking import OF_RAFT, FunctionRanking, SuspectFunction, WeightedRun
 
 MOST_FUNCTIONS = 5
 """The most places that are named for one cause."""
@@ -50,6 +51,11 @@ class Evidence:
     clues: Sequence[Clue] = ()
     diverges_at: int | None = None
     """The number of the first step of `run` in which the base does something else."""
+    contrast: RunContrast | None = None
+    """Whole runs for comparison. With these, no function is named by its rank alone."""
+    answering: Set[int] = frozenset()
+    """The blocks that have answered a wrong read."""
+    observations: Sequence[Observation] = ()
 
 
 class Locator:
@@ -80,11 +86,17 @@ class Locator:
             stack = self.build.stack(evidence.crash, code) if evidence.crash else []
             suspects = ranking.suspects(run, [frame.name for frame in stack])
             suspects = [it for it in suspects if self._may_be_named(it.function, code)]
-            facts = self._facts(evidence, run, ranking, suspects)
             ranked = self._ranked_places(run, suspects, evidence.diverges_at)
+            if evidence.contrast is not None:
+                ranked = [place for place in ranked if place.changed]
+            facts = self._facts(evidence, run, ranking, [it.function for it in suspects], stack)
             functions = _combined(facts, stack, ranked)[:MOST_FUNCTIONS]
         location = CauseLocation(
-            cause=evidence.cause, functions=functions, stack=stack, diverges_at=evidence.diverges_at
+            cause=evidence.cause,
+            functions=functions,
+            stack=stack,
+            diverges_at=evidence.diverges_at,
+            observations=evidence.observations,
         )
         return location.below(self.build.folder)
 
@@ -106,46 +118,82 @@ class Locator:
         evidence: Evidence,
         run: WeightedRun,
         ranking: FunctionRanking,
-        suspects: Sequence[SuspectFunction],
+        functions: Sequence[SourceFunction],
+        stack: Sequence[CodePlace],
     ) -> list[CodePlace]:
-        """Return the lines with a known part in the run: those of the clues, and then, unless a
-        server has crashed, one line in each function that does what the broken rule is about."""
+        """Return the lines with a known part in the run: those of the clues, and then one in each
+        further function. ``functions`` has the suspects in their order."""
         facts: list[CodePlace] = []
-        for place in filter(None, map(self._place_of, evidence.clues)):
+        for place in self._clue_places(evidence.clues):
             if all((it.file, it.line) != (place.file, place.line) for it in facts):
                 facts.append(place)
-        if not evidence.crash:
-            functions = [suspect.function for suspect in suspects]
-            for place in run.slice.places(cache(ranking.code_of), functions):
-                if all((it.file, it.name) != (place.file, place.name) for it in facts):
-                    facts.append(place)
+        branches = suspect_branches(self.build.table, evidence.contrast or RunContrast(), functions)
+        telling = [it.place for it in branches if _is_telling(it, run, stack)]
+        others = [it.place for it in branches if it.sign < Sign.CIRCUMSTANCE]
+        if stack:  # they would push the site of the crash back
+            others = []
+        elif not evidence.crash:
+            effects = run.slice.places(cache(ranking.code_of), functions)
+            others = [*effects, *self._answering_place(evidence.answering, functions), *others]
+        if not (facts or others or stack):
+            others = [it.place for it in branches]
+        for place in *telling, *others:
+            if all((it.file, it.name) != (place.file, place.name) for it in facts):
+                facts.append(place)
         return facts[:MOST_FACTS]
+
+    def _answering_place(
+        self, blocks: Set[int], functions: Sequence[SourceFunction]
+    ) -> Iterator[CodePlace]:
+        """Yield the last of the ``blocks`` in the first of the ``functions`` that has any."""
+        table = self.build.table
+        probes = sorted(table.probes[block] for block in blocks)
+        lines = {table.function_at(probe.file, probe.line): probe.line for probe in probes}
+        for it in [function for function in functions if function in lines][:1]:
+            yield CodePlace(name=it.name, file=it.file, line=lines[it], reason="answers the read")
 
     def _ranked_places(
         self, run: WeightedRun, suspects: Sequence[SuspectFunction], diverges_at: int | None
     ) -> list[CodePlace]:
-        """Return a line of each of the ``suspects`` that has changed or has a high enough score.
-        Changed functions lead, first those that run in the step ``diverges_at``."""
+        """Return a line of each of the ``suspects``. Changed functions lead, first those that run
+        in the step ``diverges_at``."""
         table = self.build.table
         probes = (table.probes[block] for block in run.steps[diverges_at]) if diverges_at else ()
         diverging = {table.function_at(probe.file, probe.line) for probe in probes}
         first = self.changed.keys() & diverging
-        least_score = suspects[0].score * run.least_share if suspects else 0
-        kept = [it for it in suspects if it.score >= least_score or it.function in self.changed]
-        kept.sort(key=lambda it: (it.function not in first, it.function not in self.changed))
+        kept = sorted(
+            suspects, key=lambda it: (it.function not in first, it.function not in self.changed)
+        )
         return [*map(self._suspicious_line, kept)]
 
-    def _place_of(self, clue: Clue) -> CodePlace | None:
-        """Return the innermost frame of ``clue`` that does not merely return its error. The frame
-        may be in the adapter, which often has the store."""
-        frames = self.build.stack(clue.stack, self.build.may_be_at_fault)
-        while clue.is_of_error and len(frames) > 1:
-            lines = self.build.table.sources[frames[0].file].split("\n")[frames[0].line - 1 :]
-            # In Go, the call and its ``if err != nil { return err }`` take up to three lines.
-            if not _PASSES_ERROR_ON.search("\n".join(lines[:3])):
-                break
-            del frames[0]
-        return structs.replace(frames[0], reason=clue.reason) if frames else None
+    def _clue_places(self, clues: Sequence[Clue]) -> Iterator[CodePlace]:
+        """Yield a frame for each clue. It may be in the adapter, which often has the store. A wait
+        of general helpers alone, such as a transport's reader, comes last."""
+        general = []
+        for clue in clues:
+            frames = self.build.stack(clue.stack, self.build.may_be_at_fault)
+            places = [structs.replace(frame, reason=clue.reason) for frame in frames]
+            if clue.is_of_error:
+                yield from [it for it in places if not self._passes_error_on(it)][:1] or places[-1:]
+            elif not clue.is_of_wait:
+                yield from places[:1]
+            elif of_raft := [it for it in places if self._is_of_raft(it)]:
+                yield of_raft[0]
+            else:
+                general += places[:1]
+        yield from general
+
+    def _passes_error_on(self, call: CodePlace) -> bool:
+        lines = self.build.table.sources[call.file].split("\n")[call.line - 1 :]
+        # In Go, the call and its ``if err != nil { return err }`` take up to three lines.
+        return bool(_PASSES_ERROR_ON.search("\n".join(lines[:3])))
+
+    def _is_of_raft(self, frame: CodePlace) -> bool:
+        """Whether the function of a frame has a word of Raft."""
+        function = self.build.table.function_at(frame.file, frame.line)
+        lines = code_lines(frame.file, self.build.table.sources[frame.file])
+        own = lines[function.line - 1 : function.last_line] if function else ()
+        return any(map(OF_RAFT.search, own))
 
     def _suspicious_line(self, suspect: SuspectFunction) -> CodePlace:
         """Return the suspicious line, or in a changed function the nearest change."""
@@ -153,6 +201,18 @@ class Locator:
         changes = self.changed.get(suspect.function, [])
         line = min(changes, key=lambda line: abs(line - suspect.line), default=suspect.line)
         return CodePlace(name=function.name, file=function.file, line=line, changed=bool(changes))
+
+
+def _is_telling(branch: SuspectBranch, run: WeightedRun, stack: Sequence[CodePlace]) -> bool:
+    """Return whether a branch says more than the broken rule or the ``stack`` of a crash."""
+    # The way to a crash is rare in any case.
+    is_on_stack = any((it.file, it.name) == (branch.place.file, branch.place.name) for it in stack)
+    if branch.sign != Sign.CAUSE or is_on_stack:
+        return False
+    is_unique = branch.share == 0
+    if stack or run.is_of_step:  # these point to a statement themselves
+        return is_unique and branch.is_at_server
+    return is_unique or branch.is_at_server
 
 
 def _combined(

@@ -46,7 +46,7 @@ ON_TOPIC = 4
 OFF_TOPIC = 0.1
 """The factors for a function on the stack of a crash, for one with a telling name, and for a block
 without a word of Raft, as in a transport or a codec, or in a function that only measures."""
-_OF_RAFT = re.compile("(?i)term(?!i)|vote|commit|leader|entr[yi]|snap|quorum|appl[yi]|index|match")
+OF_RAFT = re.compile("(?i)term(?!i)|vote|commit|leader|entr[yi]|snap|quorum|appl[yi]|index|match")
 _ASSIGNS_FIELD = re.compile(r" *[\w.*\[\]]+\.[\w\[\]]+[-+]?=[^=]")
 _IS_IDLE = re.compile(r"[#)\]}]|print\(|[\w.]+\.(trace|debug|info|warn|warning|error|flush)\(")
 
@@ -70,9 +70,9 @@ class WeightedRun(NamedTuple):
     """The finding in words."""
     words: Sequence[str] = ()
     """Patterns for words that the name of the faulty function probably has."""
-    least_share: float = 0
-    """The share of the highest score below which a function has only run at some time."""
     slice: Slice = Slice()
+    is_of_step: bool = False
+    """Whether the finding is a rule that one step breaks, and not a property of the whole run."""
 
 
 def step_weights(run: ClusterReplay, decisive: int) -> list[float]:
@@ -131,7 +131,7 @@ class FunctionRanking:
                 # `fits` counts the patterns for telling words that the function's name matches.
                 name = function.name.rpartition(".")[2].lower()
                 fits = sum(bool(re.search(words, name)) for words in run.words)
-                is_of_raft = fits or any(map(_OF_RAFT.search, self._code[block].values()))
+                is_of_raft = fits or any(map(OF_RAFT.search, self._code[block].values()))
                 only_measures = re.search("(?i)stats|statistic|metric", function.name)
                 score *= ON_TOPIC**fits if is_of_raft and not only_measures else OFF_TOPIC
                 by_function[function].append((score, block))

@@ -30,7 +30,8 @@ rare, and identify races; see `model_check.findings.races`.
 - `reduce`: finds a run with fewer non-default settings for each group.
 - `examples/`: shortens and saves runs of the world. `replay` repeats one, and says if it still
   fits.
-- `evidence`: repeats a finding with probes, to locate it. `suspects` weights its steps.
+- `evidence`: locates a finding, by the `explained_runs`. `clues` has the calls to blame, `suspects`
+  compares the steps, and `observations` has the waits, errors and files.
 - `calm`: makes runs of the world without faults, to test the adapter and the reading of messages.
 - `scenes`: the seeds of the scripted runs. `controls`: runs with damage that the judges must
   notice.

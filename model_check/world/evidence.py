@@ -4,51 +4,43 @@ The locator names the functions in which the user should look for a bug. The *wo
 program that simulates the user's cluster, and *probes* are added statements that record which
 blocks of code run. The *example* of a bug is the one run that is shown for it.
 
-A crash has its stack. A run of the world is also repeated on the build with probes, and the world
-notes the blocks of code that each step executes, which `suspects` weights. If
-the finding needs a fault of a disk, a further repetition reports the calls on files. Those
-calls count only if its records are those of the finding's run.
+A crash has its stack. A run of the world is also repeated twice: with reports of its calls on
+files and of its waits, which give `clues`; and on the build with probes, whose steps `suspects`
+weights and compares with those of other runs. A Linux program has no probes, and gets only
+`observations`.
 """
 
-from collections.abc import Callable, Iterator, Mapping, Sequence, Set
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
-from itertools import count, islice
+from itertools import count
 from pathlib import Path
-
-import msgspec
 
 from model_check.building.coverage.meter import recording_hits
 from model_check.building.probed import ProbedBuild
 from model_check.findings.grouping import ViolationGroup
-from model_check.findings.location import Clue
-from model_check.findings.signature import MIN_SAMPLES
+from model_check.findings.location import CauseLocation
 from model_check.findings.stall import PROGRESS
 from model_check.kernel.monitor import TOTALITY
 from model_check.locating.locator import Evidence
-from model_check.locating.slicing import ProbedStep
+from model_check.world.clues import clues_of, needed_conditions
+from model_check.world.explained_runs import ExplainedRun, Explainer
 from model_check.world.harness import Harness
-from model_check.world.judges.file_calls import DISK_CONDITIONS, REPORTING, file_clues
-from model_check.world.judges.records import first_difference, records_of
-from model_check.world.runner.process import EndedRun, RunSpec, printed_text
-from model_check.world.runs import start_run
-from model_check.world.search import seeds_from
+from model_check.world.observations import program_observations, stall_observations, stuck_in
+from model_check.world.runner.process import printed_text
 from model_check.world.sources import Crash
-from model_check.world.suspects import SHORTENED, weighted_run
+from model_check.world.suspects import answering_blocks, run_contrast, weighted_run
 from model_check.world.tally import SimilarViolations
 
-OTHER_RUNS = 3
-"""The number of runs with whose steps a finding's steps are compared."""
-FEW_FAULTS = 12
-"""A run with more faults was not shortened enough to show that it needs them."""
+type Causes = Sequence[ViolationGroup[SimilarViolations]]
 
 
 def can_locate(group: SimilarViolations) -> bool:
-    """Return whether the example of ``group`` has a stack, or can be repeated with probes."""
+    """Return whether the example of ``group`` has a stack, or can be repeated."""
     return bool(group.run.world or _traceback(group))
 
 
 def threaded_evidence(
-    causes: Sequence[ViolationGroup[SimilarViolations]],
+    causes: Causes,
     harness: Harness,
     build: ProbedBuild,
     scratch: Path,
@@ -62,99 +54,77 @@ def threaded_evidence(
         return
     hits = scratch / "hits"
     command = recording_hits(build.command, build.table, hits)
-    probed = replace(harness, command=command, writable=(hits,))
-    numbers = count(1)
-
-    def report_run() -> None:
-        on_progress(f"locating the findings: run {next(numbers)} of {OTHER_RUNS + len(causes)}")
-
-    all_evidence = []
+    on_run = _counting(on_progress)
+    plain = Explainer(harness, scratch, on_run).reporting_calls()
+    probed = Explainer(replace(harness, command=command, writable=(hits,)), scratch, on_run)
+    examples = []
     for cause in causes:
-        evidence = _evidence_of(cause, harness, probed, scratch)
-        report_run()
-        all_evidence.append(evidence)
-        yield evidence
-    # Each kind of step counts once, or all but heartbeats would seem rare.
-    usual = set[frozenset[int]]()
-    # SPECTRA notes the blocks of each step, and BRIEF leaves out the fault-free phase.
-    settings = {"SPECTRA": 1, "OUTPUT": 0, "BRIEF": 1}
-    options = causes[0].worst.run.options
-    for seed in islice(seeds_from(1), OTHER_RUNS):
-        ended = start_run(probed, RunSpec(seed=seed), scratch, options, None, settings)
-        report_run()
-        usual.update(step.blocks for step in _steps_of(ended))
-    if usual:
-        yield from (replace(evidence, passing=tuple(usual)) for evidence in all_evidence)
+        examples.append(_Example(cause, plain, probed))
+        yield examples[-1].evidence()
+    random_runs = [*probed.random_runs(causes[0].worst)]
+    for example in examples:
+        yield example.evidence([*probed.neighbours(example.group)], random_runs)
 
 
-def _evidence_of(
-    cause: ViolationGroup[SimilarViolations], harness: Harness, probed: Harness, scratch: Path
-) -> Evidence:
-    """Repeat the example of ``cause`` on the ``probed`` harness. For now, its steps are compared
-    only with each other."""
-    group = cause.worst
-    assert group.run.world is not None
-    needs = _needed_conditions(group)
-    clues = _clues(group, needs, harness, scratch)
-    ended, is_same = _repeated(group, probed, scratch, {"SPECTRA": 1})
-    run = weighted_run(group.finding, needs, _steps_of(ended), group.run.world.events)
-    if not is_same:  # it has the same faults, but the servers may have other roles
-        anywhere = (it._replace(window="any server", along="") for it in run.slice.effects)
-        run = run._replace(slice=run.slice._replace(effects=[*run.slice.effects, *anywhere]))
-    return Evidence(
-        cause=cause.number,
-        # The stack of a stall shows a goroutine that waits, and not the one that it waits for.
-        crash="" if group.finding.rule == PROGRESS else _traceback(group),
-        run=run,
-        passing=tuple({*map(frozenset, run.steps)}),
-        clues=clues,
-    )
+def program_locations(
+    causes: Causes, harness: Harness, scratch: Path, on_progress: Callable[[str], None]
+) -> Iterator[CauseLocation]:
+    """Yield what the run of each cause shows of a Linux program, if it shows anything."""
+    explainer = Explainer(harness, scratch, _counting(on_progress)).reporting_calls()
+    for cause in causes:
+        if (own := explainer.repetition(cause.worst)).is_example:
+            healthy = explainer.without_faults(cause.worst)
+            if observations := [*program_observations(cause.worst, own, healthy)]:
+                yield CauseLocation(cause=cause.number, observations=observations)
 
 
-def _needed_conditions(group: SimilarViolations) -> frozenset[str]:
-    """Return the conditions, such as a lost write, that the example seems to need."""
-    needs = group.needs & group.finding.signature.needs
-    schedule = group.run.world.schedule if group.run.world else None
-    if schedule and len(schedule.faults) <= FEW_FAULTS:
-        needs |= {SHORTENED}
-    elif schedule and group.runs < MIN_SAMPLES:
-        needs &= group.run.unusual  # it may have met the others by chance
-    return needs | group.run.unusual if group.lost_files else needs
+def _counting(on_progress: Callable[[str], None]) -> Callable[[], None]:
+    numbers = count(1)
+    return lambda: on_progress(f"locating the findings: run {next(numbers)}")
 
 
-def _clues(
-    group: SimilarViolations, needs: Set[str], harness: Harness, scratch: Path
-) -> list[Clue]:
-    """Return the holders of locks in a stall, and the calls on files behind a needed disk fault."""
-    finding = group.finding
-    clues = [*finding.evidence.clues] if isinstance(finding.evidence, Crash) else []
-    if needs & DISK_CONDITIONS:
-        reporting = replace(harness, command=(*REPORTING, *harness.command))
-        ended, is_same = _repeated(group, reporting, scratch, {})
-        if is_same:
-            files = {loss.file for loss in group.lost_files or ()}
-            clues += file_clues(ended.noted, finding, needs, files)
-    return clues
+class _Example:
+    """The run of one cause, which is repeated on construction."""
 
+    def __init__(
+        self, cause: ViolationGroup[SimilarViolations], plain: Explainer, probed: Explainer
+    ) -> None:
+        self._number = cause.number
+        self.group = group = cause.worst
+        self._needs = needed_conditions(group)
+        own = plain.repetition(group)
+        self._own = own if own.is_example else None
+        self._clues = clues_of(group, self._needs, self._own, plain)
+        self._probed = probed.repetition(group)
 
-def _steps_of(ended: EndedRun) -> list[ProbedStep]:
-    notes = map(msgspec.json.decode, ended.notes.get("spectrum", ()))
-    return [ProbedStep(it["t"], it["server"], frozenset(it["blocks"])) for it in notes]
-
-
-def _repeated(
-    group: SimilarViolations, harness: Harness, scratch: Path, settings: Mapping[str, int]
-) -> tuple[EndedRun, bool]:
-    """Return the example's run on ``harness``, and whether it is the same up to the finding."""
-    run = group.run
-    finding = group.finding
-    assert run.world is not None
-    end = schedule.end / 1e6 if (schedule := run.world.schedule) else 0
-    # The fault-free phase may be long, and only a finding in it needs it.
-    settings = {**settings, "OUTPUT": 0, "BRIEF": int(finding.time < end)}
-    ended = start_run(harness, RunSpec(seed=run.seed), scratch, run.options, schedule, settings)
-    difference = first_difference(run.seed, run.world.records, records_of(ended))
-    return ended, not (difference and difference.time < min(finding.time, end))
+    def evidence(
+        self, neighbours: Sequence[ExplainedRun] = (), random_runs: Sequence[ExplainedRun] = ()
+    ) -> Evidence:
+        """Return the evidence from a comparison with these runs. Without any, the steps of the run
+        are compared only with each other."""
+        group = self.group
+        assert group.run.world is not None
+        steps = self._probed.steps
+        run = weighted_run(group.finding, self._needs, steps, group.run.world.events)
+        if (
+            not self._probed.is_example
+        ):  # it has the same faults, but the servers may have other roles
+            anywhere = (it._replace(window="any server", along="") for it in run.slice.effects)
+            run = run._replace(slice=run.slice._replace(effects=[*run.slice.effects, *anywhere]))
+        others = [*neighbours, *random_runs]
+        # Each kind of step counts once, or all but heartbeats would seem rare.
+        usual = {step.blocks for other in random_runs for step in other.steps}
+        return Evidence(
+            cause=self._number,
+            # The stack of a stall shows a goroutine that waits, and not the one that it waits for.
+            crash="" if group.finding.rule == PROGRESS else _traceback(group),
+            run=run,
+            passing=tuple(usual or {step.blocks for step in steps}),
+            clues=[*self._clues, *(it.clue for it in stuck_in(self._own, others))],
+            contrast=run_contrast(group.finding, self._probed, neighbours, random_runs),
+            answering=answering_blocks(group.finding, self._probed, others),
+            observations=[*stall_observations(self._own, others)],
+        )
 
 
 def _traceback(group: SimilarViolations) -> str:

@@ -100,7 +100,7 @@ def test_an_answer_without_a_place_says_why(raft_ref, monkeypatch):
     monkeypatch.setattr("model_check.locating.ranking.FunctionRanking.suspects", lambda *_: [])
     write({"adapter.py": VOTES_TWICE, "run.txt": projects.TWO_VOTES})
     _, printed = raft_ref("conform", "replay", "run.txt", "--", sys.executable, "adapter.py")
-    assert "the run of cause 1 shows no line of the Raft's own source" in " ".join(printed.split())
+    assert "nothing in the run of cause 1 points to a line" in " ".join(printed.split())
 
 
 def test_locating_ends_with_the_budget(raft_ref, monkeypatch):

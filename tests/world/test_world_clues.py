@@ -8,7 +8,7 @@ from model_check.building.assertions import failing_functions
 from model_check.world.judges.dependency_bugs import dependency_bug_of, with_dependency_bug
 from model_check.world.judges.failures import failure_findings, own_frames
 from model_check.world.judges.file_calls import DISK_CONDITIONS, file_clues
-from model_check.world.judges.notes import StallNote
+from model_check.world.judges.notes import FailureNote, StallNote
 from model_check.world.sources import Moment, observed_finding
 
 FINDING = observed_finding("RESTART-LOG", "", Moment(time=100, line=0, server=1, text=""))
@@ -20,7 +20,7 @@ WROTE = "wrote the 9 bytes of log that were lost"
 def noted(calls, event):
     for time, words in enumerate(calls.split(", ")):
         kind, file, earlier, *_ = *words.split(), "", ""
-        fields = {"kind": kind, "file": file, "earlier": earlier, "stack": str(time)}
+        fields = {"kind": kind, "file": file, "detail": earlier, "stack": str(time)}
         yield "file_call", json.dumps({"t": time, "server": "1", **fields})
     if "error" in event:
         yield "event", json.dumps({"t": 50, "server": 1, "text": "it fails", "what": event})
@@ -61,6 +61,14 @@ def test_a_call_is_named_if_no_sync_has_begun_after_it(calls, event, clues):
     assert file_clues(notes, FINDING, {"lost write"}, {"another"}) == []
 
 
+@pytest.mark.parametrize(("stops_at", "number"), [(51, 0), (70, 1), (100, 1)])
+def test_an_error_for_which_its_server_stops_at_once_is_handled(stops_at, number):
+    stop = {"t": stops_at, "server": 1, "text": "", "what": {"kind": "stop"}}
+    call, error = noted("error", {"error": "EIO"})
+    notes = [(call[0], call[1].replace('"t": 0', '"t": 50')), error, ("event", json.dumps(stop))]
+    assert len(file_clues(notes, FINDING, DISK_CONDITIONS, set())) == number
+
+
 def frames(*names):
     return "".join(f"\nmain.{name}(...)\n\texample/raft.go:1" for name in names)
 
@@ -89,6 +97,12 @@ def test_a_holder_that_only_waits_for_its_disk_is_not_named():
     dump = f"{WAITER}\n\ngoroutine 2 [sleep]:\n{sync}{frames('vote')}\n\n{LOCKS}"
     (finding,) = failure_findings([StallNote(key="behind", text="", stacks={"1": dump})])
     assert finding.evidence.clues == []
+
+
+def test_an_error_of_the_start_function_has_no_stack_and_keeps_its_key():
+    note = FailureNote(server=1, kind="start", message="a gap", stack=frames("main"))
+    (finding,) = failure_findings([note])
+    assert (finding.evidence.stack, finding.signature.key) == ([], "start: a gap in main")
 
 
 def test_only_functions_that_do_nothing_but_fail_are_skipped():

@@ -1,16 +1,19 @@
 """The places in a Raft with goroutines follow from the rule and the story, on hand-made steps."""
 
+import json
 from pathlib import Path
 
 import pytest
 
 from model_check.building.probes.table import ProbeTable, SourceProbe
 from model_check.building.projects.probed_build import ProbedProject
+from model_check.locating.contrast import PassingRun, RunContrast
 from model_check.locating.locator import Evidence, Locator
 from model_check.locating.slicing import ProbedStep
+from model_check.world.explained_runs import ExplainedRun
 from model_check.world.judges.story import StoryEvent
 from model_check.world.sources import Moment, observed_finding
-from model_check.world.suspects import SHORTENED, weighted_run
+from model_check.world.suspects import SHORTENED, answering_blocks, weighted_run
 
 CODE = {
     "longAgo": "work()",
@@ -39,7 +42,7 @@ ELECTION = StoryEvent(20, "election", "server 2 becomes leader")
 SNAPSHOT = StoryEvent(9, "fault", "a snapshot is asked for", what="call", key="snapshot", server=1)
 
 
-def names(rule, key="", events=(), needs=frozenset(), earlier=""):
+def names(rule, key="", events=(), needs=frozenset(), earlier="", **fields):
     finding = observed_finding(
         rule,
         key,
@@ -48,14 +51,26 @@ def names(rule, key="", events=(), needs=frozenset(), earlier=""):
     )
     build = ProbedProject(language="go", command=(), table=TABLE, root=Path())
     run = weighted_run(finding, needs, STEPS, events)
-    evidence = Evidence(cause=1, run=run, passing=tuple(step.blocks for step in STEPS))
+    passing = tuple(step.blocks for step in STEPS)
+    evidence = Evidence(cause=1, run=run, passing=passing, **{"contrast": RunContrast(), **fields})
     return [it.name for it in Locator(build).location(evidence).functions]
 
 
-def test_without_an_effect_the_names_and_the_steps_of_the_finding_count():
-    found = names("LinearizableReads")
-    assert found[0] == "handleRead"
-    assert "longAgo" not in found
+@pytest.mark.parametrize("finding", [("LinearizableReads",), ("Progress", "behind")])
+def test_without_evidence_no_line_is_named(finding):
+    assert names(*finding) == []
+
+
+def test_among_the_functions_that_answer_a_read_the_one_with_a_telling_name_is_named():
+    assert names("LinearizableReads", answering={5, 6, 9}) == ["handleRead"]
+
+
+def test_a_block_answers_a_read_if_it_seldom_runs_at_other_instants():
+    finding = observed_finding("LinearizableReads", "", Moment(time=30, line=0, server=1, text=""))
+    history = [("history", json.dumps([{"operation": "get", "t": 30}]))]
+    own = ExplainedRun(noted=history, steps=STEPS, findings=[finding])
+    other = ExplainedRun(steps=[ProbedStep(t=7, server=1, blocks=frozenset({5, 9, 10}))])
+    assert answering_blocks(finding, own, [other]) == {6}
 
 
 @pytest.mark.parametrize(("events", "first"), [([], "resolve"), ([ELECTION], "grant")])
@@ -73,16 +88,15 @@ def test_a_log_that_a_restart_has_changed_points_to_the_store():
     assert names("LogMatching", "", [restart], earlier="changed-log")[0] == "truncate"
 
 
-def test_a_function_that_only_measures_is_not_suspicious():
-    found = names("Progress", "behind")
-    assert found[0] == "handleAppend"
-    assert "countAppendStats" not in found[:3]
+@pytest.mark.parametrize(("needs", "found"), [({"lost write"}, ["save"]), (set(), [])])
+def test_a_server_that_lags_since_it_has_lost_a_write_points_to_its_sync(needs, found):
+    assert names("Progress", "behind", [RESTART], needs) == found
 
 
-def test_a_server_that_lags_since_its_restart_points_to_its_sync():
-    assert names("Progress", "behind", [RESTART])[0] == "save"
-
-
-def test_a_stalled_candidate_points_to_elections():
-    assert names("Progress", "no-commit")[0] != "campaign"
-    assert names("Progress", "no-commit", earlier="candidate")[0] == "campaign"
+@pytest.mark.parametrize(("earlier", "first"), [("", "handleAppend"), ("candidate", "campaign")])
+def test_the_words_of_a_stall_break_ties_among_rare_branches(earlier, first):
+    step = ProbedStep(t=30, server=1, blocks=frozenset({7, 9, 10}))
+    contrast = RunContrast([step], passing=[PassingRun(set())] * 3, servers={1})
+    key = "no-commit" if earlier else "behind"
+    found = names("Progress", key, earlier=earlier, contrast=contrast)
+    assert found[0] == first  # and not the function that only measures

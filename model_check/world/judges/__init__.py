@@ -14,8 +14,11 @@ injected. The seed and the schedule repeat the run, and any part of a schedule i
   `applied` and `applied_index`, and `messages` to a run.
 - `failures`: panics, endless loops and stalls, with their stacks.
 - `remarks`: what the states add to a finding. `samples` infers from them how the Raft counts.
-- `file_calls`: the code behind a lost write or a failed call. `declines`: what the system calls
-  that the supervisor has declined mean for the verdict.
+- `file_calls`: the code behind a lost write or a failed call; `interruptions`: the code that a
+  crash cuts off; `file_histories`: the last calls on a program's files.
+- `waits`: the threads that are stuck in a stall; `recurring`: its errors. `output` reads the lines
+  that the servers print.
+- `declines`: what the system calls that the supervisor has declined mean for the verdict.
 - `dependency_bugs`: recognizes the known bugs of a library that the Raft links.
 - `milestones`: the notable events that a run has shown.
 - `records`: compares two runs that should be the same.

@@ -30,7 +30,7 @@ from model_check.world.sources import (
 )
 from raft_ref.support.text import abridged
 
-_FRAME = re.compile(r"^(?P<function>\S+)\(.*\)\n\t(?P<file>\S+\.go):(?P<line>\d+)", re.MULTILINE)
+FRAME = re.compile(r"^(?P<function>\S+)\(.*\)\n\t(?P<file>\S+\.go):(?P<line>\d+)", re.MULTILINE)
 """Matches a frame of a Go traceback."""
 _FOREIGN = re.compile(
     r"(?:raftref/|bufio/|bytes/|compress/|container/|context/|crypto/|encoding/|errors/|fmt/|hash/"
@@ -59,7 +59,7 @@ def own_frames(traceback: str) -> list[StackFrame]:
     for goroutine in traceback.split("\n\n"):
         frames = [
             StackFrame(_function_name(function), f"{file.rpartition('/')[2]}:{line}")
-            for function, file, line in _FRAME.findall(goroutine)
+            for function, file, line in FRAME.findall(goroutine)
             if not _FOREIGN.match(file)
         ]
         if frames:
@@ -124,7 +124,10 @@ def _failure(note: FailureNote, kit: Kit) -> RunFinding:
         key = f"{key}: {without_numbers(message)}{place}"
     finding = observed_finding(TOTALITY, key, Moment(note.t, note.line, note.server, summary))
     functions = tuple(frame.function for frame in frames)
-    return replace(finding, evidence=Crash(frames, note.stack), stack=functions)
+    # Once the start function has returned its error, only the adapter's ``main`` is on the stack.
+    is_telling = note.kind != "start" or functions != ("main",)
+    crash = Crash(frames, note.stack) if is_telling else Crash([])
+    return replace(finding, evidence=crash, stack=functions)
 
 
 def _stall(note: StallNote, kit: Kit) -> RunFinding:
@@ -171,7 +174,7 @@ def _lock_holders(paragraphs: Sequence[str]) -> Iterator[Clue]:
         number = waiters[lock]
         who = "a goroutine waits" if number == 1 else f"{number} goroutines wait"
         # A function such as Node.lock takes the lock for its caller.
-        callers = (it for it in _FRAME.finditer(taken) if not _FOREIGN.match(it["file"]))
+        callers = (it for it in FRAME.finditer(taken) if not _FOREIGN.match(it["file"]))
         taker = next((it for it in callers if not _LOCK_METHOD.search(it["function"])), None)
         if not taker or _PAUSED.search(stack):
             continue

@@ -53,7 +53,8 @@ _RECENT = 100
 """The time in milliseconds within which a call may have led to a crash."""
 _OF_LOAD = re.compile(r"\bk\d+\b")
 """Matches the keys of a load, whose item stands for all its commands."""
-_VALUE = re.compile(r"\bv\d{4,}\b")
+VALUE = re.compile(r"\bv\d{4,}\b")
+"""Matches the value of a client's write."""
 
 
 class StoryEvent(NamedTuple):
@@ -182,9 +183,9 @@ def story_of(
     told = [finding, *filter(None, [finding.harm])]
     end = max(each.time for each in told)
     texts = {moment.text for each in told for moment in each.moments}
-    values = {value for text in texts for value in _VALUE.findall(text)}
+    values = {value for text in texts for value in VALUE.findall(text)}
     story = [
-        event._replace(kind="evidence") if values & {*_VALUE.findall(event.text)} else event
+        event._replace(kind="evidence") if values & {*VALUE.findall(event.text)} else event
         for event in sorted(events, key=_order)
         if event.time <= end and event.text not in texts and not _repeats(event, finding)
     ]

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from model_check.cli.main import run
-from model_check.world import evidence, search
+from model_check.world import explained_runs, search
 from tests.integration.goroutines.test_workloads import STORE
 from tests.support.planted import plant
 from tests.support.projects import git
@@ -131,14 +131,13 @@ func jitter() time.Duration {
 
 
 def test_probes_do_not_change_a_run(monkeypatch):
-    repeated, are_same = evidence._repeated, []
+    repeats, are_same = explained_runs._repeats, []
 
     def noting(*arguments):
-        ended, is_same = repeated(*arguments)
-        are_same.append(is_same)
-        return ended, is_same
+        are_same.append(repeats(*arguments))
+        return are_same[-1]
 
-    monkeypatch.setattr(evidence, "_repeated", noting)
+    monkeypatch.setattr(explained_runs, "_repeats", noting)
     plant(EXAMPLE, "\n// Transport.\n", MAPS)
     plant(EXAMPLE, '\t"sync"\n', '\t"sync"\n\t"syscall"\n')
     plant(

@@ -154,6 +154,7 @@ func write(c wall.Call, d *descriptor) (uintptr, syscall.Errno) {
 	written := d.writtenSpan(c, int64(count))
 	d.classifyWrite(written)
 	d.file.wrote(written)
+	d.reportValues(written)
 	changed(Change{Kind: Write, File: d.path, IsTearable: written.from/sector != (written.to-1)/sector})
 	if d.flags&syscall.O_DSYNC == 0 || !d.isStillOpen(c) { // O_SYNC includes this bit
 		return count, 0

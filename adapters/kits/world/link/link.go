@@ -48,6 +48,7 @@ const (
 	kindRequest  // to the world: the time and the data
 	kindAnswer
 	kindStacks
+	kindWaits
 	// kindEnd begins the last words of a process, which the runtime writes; see readEnding.
 	kindEnd = 0xff
 )

@@ -7,6 +7,7 @@ package link
 import (
 	"fmt"
 	"runtime"
+	"time"
 )
 
 const mayWait = runtime.RaftrefMayWait
@@ -34,4 +35,10 @@ func withLocks(text []byte) []byte {
 		}
 	}
 	return text
+}
+
+func goroutineWaits() map[uint64]time.Duration {
+	waited := map[uint64]time.Duration{}
+	runtime.RaftrefWaits(func(goroutine uint64, nanoseconds int64) { waited[goroutine] = time.Duration(nanoseconds) })
+	return waited
 }

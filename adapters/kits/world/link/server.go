@@ -148,6 +148,8 @@ func receiveInputs() (inputs []record, horizon time.Duration) {
 			return inputs, next.time(1)
 		case kindStacks:
 			handOver(kindStacks, 0, withLocks(stacks(true)))
+		case kindWaits:
+			handOver(kindWaits, 0, encodedWaits())
 		default:
 			inputs = append(inputs, next)
 		}

@@ -4,6 +4,8 @@
 
 package link
 
+import "time"
+
 const mayWait = unpatched
 
 var (
@@ -24,3 +26,5 @@ func usesCgo() bool        { return false }
 func end()                 { panic(unpatched) }
 
 func withLocks(text []byte) []byte { return text }
+
+func goroutineWaits() map[uint64]time.Duration { return nil }

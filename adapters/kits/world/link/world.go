@@ -201,12 +201,15 @@ func (p *Process) SetDrift(drift float64) {
 
 // Stacks returns the stacks of all goroutines, as Go prints them. It is not for the functions in
 // Options.
-func (p *Process) Stacks() string {
+func (p *Process) Stacks() string { return string(p.inquire(kindStacks)) }
+
+// inquire asks the process about itself, without letting it run. It returns nil if it cannot answer.
+func (p *Process) inquire(kind byte) []byte {
 	if p.pid == 0 || !p.answered {
-		return ""
+		return nil
 	}
-	write(p.to, appendRecord(nil, kindStacks, 0, nil))
-	return string(p.from.next().data)
+	write(p.to, appendRecord(nil, kind, 0, nil))
+	return slices.Clone(p.from.next().data)
 }
 
 // Kill ends the process at once, unless it has ended. It runs no deferred call.

@@ -101,6 +101,9 @@ func (w *side) readHTTPResponse() {
 		io.Copy(io.Discard, response.Body)
 		return
 	}
+	if !isSuccess {
+		w.fail(e.call, response.Status)
+	}
 	isDecoded := w.readBody(response.Header, response.Body, e.URL.Path, false, func(m message) {
 		o, _ := m.value.(object)
 		if e.isJSONRPC {

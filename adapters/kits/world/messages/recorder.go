@@ -26,6 +26,8 @@ type Config struct {
 	Record func(event, fields string)
 	// Passed, if not nil, is called when a request of Raft or its reply has left its server.
 	Passed func(Message)
+	// Failed, if not nil, is called when a server answers any request of a sender with an error.
+	Failed func(server, sender int, method, problem string)
 	// Types has the names of the kinds that messages give as numbers.
 	Types map[int]string
 }

@@ -148,7 +148,7 @@ func (w *side) readGob() {
 		id := keyText(header.get("Seq"))
 		switch {
 		case isRPC && isResponse:
-			w.rpcReply(id, next().value, failure == "")
+			w.rpcReply(id, next().value, failure)
 		case isRPC:
 			w.calls[id] = w.request(message{method, next().value})
 		case header == nil: // a tag that says what follows
@@ -176,7 +176,7 @@ func (w *side) readJSON() {
 		if request, ok := jsonRPCRequest(o); ok && w.isDialer {
 			w.calls[id] = w.request(request)
 		} else if _, isAwaited := w.calls[id]; isAwaited && !w.isDialer {
-			w.rpcReply(id, o.get("result"), o.get("error") == nil)
+			w.rpcReply(id, o.get("result"), errorText(o.get("error")))
 		} else {
 			w.loose(&w.backlogs, message{"", value})
 		}
@@ -192,9 +192,26 @@ func jsonRPCRequest(o object) (message, bool) {
 	return message{method, parameters}, hasMethod && parameters != nil && o.get("id") != nil
 }
 
-func (w *side) rpcReply(id string, value any, isSuccess bool) {
-	if c := w.calls[id]; c != nil && isSuccess {
+// errorText returns the error of a JSON-RPC response, or "" if it has none.
+func errorText(problem any) string {
+	if problem == nil {
+		return ""
+	}
+	return string(appendJSON(nil, problem))
+}
+
+// fail tells the world that this side answers a call with an error.
+func (w *side) fail(c *call, problem string) {
+	if w.Failed != nil {
+		w.Failed(w.from, w.to, c.method, problem)
+	}
+}
+
+func (w *side) rpcReply(id string, value any, problem string) {
+	if c := w.calls[id]; c != nil && problem == "" {
 		w.reply(c, value)
+	} else if c != nil {
+		w.fail(c, problem)
 	}
 	delete(w.calls, id)
 }

@@ -79,7 +79,9 @@ func (t *thread) run() {
 		t.resume(syscall.PTRACE_CONT)
 		scheduler.AddSteps(stepsOfCall)
 		a, number := t.regs.args(), t.regs.call
+		t.calledAt = scheduler.Now()
 		result := t.attempt(func() int64 { return t.serve(number, a) })
+		t.reportFailure(result, number, a)
 		if logsCalls {
 			fmt.Printf("thread %d: %s%x = %d\n", t.id, nameOf(number), a, result)
 		}

@@ -75,6 +75,10 @@ type thread struct {
 	wakeup chan struct{}
 	timer  *time.Timer
 	awaits func() bool
+	// isBlocked is set during a wait, and calledAt is the time at which its call began.
+	isBlocked bool
+	calledAt  time.Duration
+
 	buffer []byte
 }
 

@@ -129,6 +129,8 @@ func deadlineAfter(timeout time.Duration) time.Duration {
 
 // block returns 0 once a condition holds, or else ETIMEDOUT or EINTR. Whoever makes it hold must wake the thread.
 func (t *thread) block(deadline time.Duration, holds func() bool) syscall.Errno {
+	t.isBlocked = true
+	defer func() { t.isBlocked = false }()
 	for {
 		switch current = t; {
 		case t.isGone:

@@ -24,7 +24,7 @@
 //	SNAPSHOTS    1 if the Raft may take snapshots, for which some runs need many entries
 //	OUTPUT       0 drops what the servers print
 //	SPECTRA      1 notes the blocks of code that each step has executed
-//	BRIEF        1 ends the run with its faults, if only its spectra are wanted
+//	EXPLAIN      1 notes what the servers wait for at the end, and the errors in their replies
 //	ACTIVITY     a file for what the run is doing
 //	ANY_WORK     1 leaves only the limit on packets; see work.go
 //	HELLO        1 only checks that the adapter starts, and that its Config is valid
@@ -45,7 +45,7 @@
 //	disks.go     errors, damage and stops; diskaims.go, diskscenes.go and windows.go plan them
 //	recovery.go  the fault-free phase, with reads.go, gone.go and leaks.go; traffic.go ends a costly one early
 //	work.go      the limits on work; activity.go tells what a long run is doing
-//	notes.go     the notes, with reach.go and advice.go; output.go has the servers' output, and spectra.go their executed code
+//	notes.go     the notes, with reach.go and advice.go; output.go has the servers' output, spectra.go their executed code, and waits.go their blocked threads
 package main
 
 import (
@@ -164,7 +164,7 @@ func (w *world) startCluster() {
 	} else if count == 0 {
 		count = int(w.kindDice("servers").Pick(3, 3, 3, 5))
 	}
-	w.recorder = messages.NewRecorder(messages.Config{Record: steering.Record, Passed: w.observeMessage})
+	w.recorder = messages.NewRecorder(messages.Config{Record: steering.Record, Passed: w.observeMessage, Failed: noteFailedRequest})
 	w.describe(count)
 	if wanted != 0 && wanted != len(w.Members) {
 		problem := fmt.Sprintf("the project asks for %d servers, but the adapter for %d", wanted, len(w.Members))

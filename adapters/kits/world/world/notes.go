@@ -15,6 +15,7 @@
 //	settled           the time until which a life that ends has had the time to store its state
 //	declined          a program makes a system call that is not modelled
 //	failure, stall    a server panics or cannot start; the cluster does not recover
+//	waits, silence, failed_request  the details by which a finding is explained; see waits.go
 //	finding           another violation
 //	condition         the first fault of a kind that helps to tell bugs apart
 //	cut               the reason why the run cannot be judged in full, as a plain text

@@ -65,6 +65,7 @@ func (w *world) awaitRecovery() {
 	if r.rest() && r.awaitCommit() && r.awaitMembers() && r.readBack() && r.readAgain() && r.compareMachines() &&
 		r.readAll() && r.awaitChange() && r.awaitSteadySockets() {
 		steering.Note("recovered", "")
+		w.noteIdleWaits()
 		if w.wasTooSlow {
 			steering.Note("cut", fmt.Sprintf("it has no faults, since the cluster has committed nothing in its first %v", w.patience()))
 		}
@@ -372,6 +373,8 @@ func (r *recovery) stall(key string, concerned []*server, format string, values 
 			stacks[s.id] = s.life.process.Stacks()
 		}
 	}
+	r.noteWaits()
+	r.noteSilences()
 	note("stall", object{"key": key, "text": text, "advice": remedy, "servers": append([]int{}, ids(concerned...)...), "stacks": stacks})
 }
 

@@ -92,6 +92,6 @@ func (s *spectra) flush() {
 func init() {
 	disk.OnCall = func(server string, report []byte) {
 		parts := strings.SplitN(string(report), "\x00", 4)
-		note("file_call", object{"server": server, "kind": parts[0], "file": parts[1], "earlier": parts[2], "stack": parts[3]})
+		note("file_call", object{"server": server, "kind": parts[0], "file": parts[1], "detail": parts[2], "stack": parts[3]})
 	}
 }

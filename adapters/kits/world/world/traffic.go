@@ -84,20 +84,25 @@ func (r *recovery) retrying(stalled []*server) (sender, receiver *server) {
 	return nil, nil
 }
 
+// isInUse reports whether a route has had a request in the second half of the recovery.
+func (r *recovery) isInUse(from, to *server) bool {
+	return r.lastRequest[route{from.id, to.id}] > (r.began+now())/2
+}
+
+// asksAll reports whether a server must send requests to all others. A follower has nothing to say to another one.
+func (s *server) asksAll() bool { return s.life.seemsLeader || s.life.role == protocol.Candidate }
+
 // silentRoute returns, as the end of a sentence, a route from or to a stalled server that its sender
 // has given up, as it may after a broken stream. The sender still sends requests to others.
 func (r *recovery) silentRoute(stalled []*server) string {
 	members := r.those(func(s *server) bool { return s.mustRun() && s.isReady() })
 	for _, from := range members {
-		// A route is in use if it has had a request in the second half of the recovery.
-		isUsed := func(to *server) bool { return r.lastRequest[route{from.id, to.id}] > (r.began+now())/2 }
+		isUsed := func(to *server) bool { return r.isInUse(from, to) }
 		for _, to := range members {
 			last, wasUsed := r.lastRequest[route{from.id, to.id}]
 			isConcerned := slices.Contains(stalled, from) || slices.Contains(stalled, to)
-			// A follower has nothing to say to another one.
-			asksAll := from.life.seemsLeader || from.life.role == protocol.Candidate
 			switch {
-			case from == to || !isConcerned || !asksAll || isUsed(to) || !slices.ContainsFunc(members, isUsed):
+			case from == to || !isConcerned || !from.asksAll() || isUsed(to) || !slices.ContainsFunc(members, isUsed):
 			case wasUsed:
 				return fmt.Sprintf("; server %d has sent server %d no request since %.3f s", from.id, to.id, last.Seconds())
 			default:

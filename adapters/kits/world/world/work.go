@@ -121,10 +121,8 @@ func (w *world) checkWork() {
 
 // conclude runs the fault-free phase, and ends the run.
 func (w *world) conclude() {
-	if steering.Number("BRIEF") == 0 {
-		if w.endFaults(); w.awaitMajority() {
-			w.awaitRecovery()
-		}
+	if w.endFaults(); w.awaitMajority() {
+		w.awaitRecovery()
 	}
 	w.finish()
 }

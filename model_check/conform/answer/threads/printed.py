@@ -12,30 +12,21 @@ from collections.abc import Iterable, Sequence
 from itertools import chain
 from math import inf
 from posixpath import basename
-from typing import NamedTuple
 
+from model_check.world.judges.output import (
+    UNEXPECTED,
+    PrintedLine,
+    is_alarming,
+    is_complaint,
+    lines_in,
+)
 from model_check.world.judges.story import StoryEvent
 from model_check.world.runs import HarnessRun
 from model_check.world.sources import without_numbers
 
 MOST_CHOSEN = 3
-_LINE = re.compile(r"\[(?P<ms>[\d.]+) ms server (?P<id>\d+)\] (?:[\d/:.TZ+ -]{8,} )?(?P<text>.*)")
-"""Matches a line of the world's output. The groups leave out the time that a logger adds."""
-_ALARM = re.compile(r"(?i)\b(?:w(?:rn|arn|arning)|err|error|ftl|fatal|corrupt\w*)\b")
-_OF_NETWORK = re.compile(r"(?i)connect|\bdial|time(?:d )?out|deadline|broken pipe|unreachable")
-"""Matches the complaints that any fault of the network causes."""
-_UNEXPECTED = re.compile(r"(?i)\b(?:exception|panicked)\b")
-"""Matches the complaints about an error that the code does not handle, whatever its source."""
 _UNHELPFUL = re.compile(r"$|panic: signal|exit status|goroutine \d|.*raftref/goroutines/|\s+at ")
 """Matches the lines about a crash that the kit has printed, and the frames of a stack."""
-
-
-class PrintedLine(NamedTuple):
-    """A line of a server's output, with its time in milliseconds."""
-
-    time: float
-    server: int
-    text: str
 
 
 def printed_lines(run: HarnessRun, until: float) -> list[PrintedLine]:
@@ -43,8 +34,7 @@ def printed_lines(run: HarnessRun, until: float) -> list[PrintedLine]:
     if not ((path := run.files.get("harness")) and path.exists()):
         return []
     with path.open(encoding="utf-8", errors="replace") as file:
-        found = (it for it in map(_LINE.match, file) if it and float(it["ms"]) <= until)
-        return [PrintedLine(float(it["ms"]), int(it["id"]), it["text"]) for it in found]
+        return [it for it in lines_in(file) if it.time <= until]
 
 
 def chosen_lines(
@@ -55,12 +45,12 @@ def chosen_lines(
     rare kinds, the later ones are closer to the finding. The last lines of a server that has
     ``crashed`` without a stack follow."""
     usual = _kinds_in(usual_output)
-    alarming = [it for it in lines if _is_alarming(it.text)]
+    alarming = [it for it in lines if is_alarming(it.text)]
     kinds = [without_numbers(line.text) for line in alarming]
     times = Counter(kinds)
     last = dict(zip(kinds, alarming, strict=True))
     rarest = sorted(last.keys() - usual, key=lambda kind: (times[kind], -last[kind].time, kind))
-    rarest.sort(key=lambda kind: not _UNEXPECTED.search(kind))
+    rarest.sort(key=lambda kind: not UNEXPECTED.search(kind))
     own = [it for it in lines if it.server == crashed and not _UNHELPFUL.match(it.text)]
     own = own[-MOST_CHOSEN:]
     return sorted({last[kind] for kind in rarest[:MOST_CHOSEN]} - {*own}) + own
@@ -85,9 +75,9 @@ def warnings_after(
         own = [it for it in lines if it.server == crash.crashed and crash.time < it.time <= end]
         unusual = [it for it in own if without_numbers(it.text) not in usual]
         fitting = chain(
-            (it for it in own if name.search(it.text) and _ALARM.search(it.text)),
+            (it for it in own if name.search(it.text) and is_complaint(it.text)),
             (it for it in unusual if name.search(it.text)),
-            (it for it in unusual if crash.losses and _is_alarming(it.text)),
+            (it for it in unusual if crash.losses and is_alarming(it.text)),
         )
         if line := next(fitting, None):
             found[crash] = line
@@ -100,8 +90,4 @@ def one_of_each_kind(lines: Iterable[PrintedLine]) -> list[PrintedLine]:
 
 
 def _kinds_in(output: str) -> set[str]:
-    return {without_numbers(it["text"]) for it in _LINE.finditer(output)}
-
-
-def _is_alarming(text: str) -> bool:
-    return bool(_ALARM.search(text) and (_UNEXPECTED.search(text) or not _OF_NETWORK.search(text)))
+    return {without_numbers(it.text) for it in lines_in(output.splitlines())}

@@ -1,4 +1,5 @@
-// This file lists the locks that are held or awaited, so that a deadlock can name their holders.
+// This file lists the locks that are held or awaited, so that a deadlock can name their holders, and
+// tells how long each goroutine has been blocked.
 
 package runtime
 
@@ -40,4 +41,13 @@ func RaftrefHold(lock any, change int32) {
 	if matched >= 0 {
 		raftrefLocked = matched + copy(raftrefLockings[matched:], raftrefLockings[matched+1:raftrefLocked])
 	}
+}
+
+// RaftrefWaits calls visit with each blocked goroutine, and the nanoseconds for which it has waited.
+func RaftrefWaits(visit func(goroutine uint64, waited int64)) {
+	forEachGRace(func(gp *g) {
+		if readgstatus(gp) == _Gwaiting && gp.waitsince != 0 {
+			visit(gp.goid, faketime-gp.waitsince)
+		}
+	})
 }
