@@ -87,6 +87,7 @@ _GO_ADVICE = {
     "store-in-files": "store the state in files, or call TryWrite, TrySync and TryRead",
     "use-snapshot-threshold": "use s.SnapshotThreshold()",
     # For checks that do not apply.
+    "define-decode": "",
     "define-read": "give Read",
     "define-write": "give Write",
     "name-message-types": "name its types in Config.MessageTypes",
@@ -164,9 +165,10 @@ _PROGRAM_ADVICE = {
     "store-in-files": "store the state in files",
     "use-snapshot-threshold": "use Program.snapshot_threshold",
     # For checks that do not apply. A program does not report each command that it applies.
+    "define-decode": "define Program.decode_messages",
     "define-read": "define Program.read",
     "define-write": "define Program.write",
-    "name-message-types": "",
+    "name-message-types": "define Program.decode_messages",
     "report-applied": "let Program.state return applied",
     "report-only-effects": "",
     "report-restores": "",

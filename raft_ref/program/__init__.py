@@ -4,14 +4,16 @@ An adapter is a file with one subclass of `Program`. raft-ref makes an instance 
 of each server, on that server's simulated machine. So the instance reaches the server by its own
 client protocol, with any client library, and can read the server's files.
 
-`settings` loads and checks such a class, and `client` runs it. `values`, `entries` and `states`
-convert what it returns.
+`settings` loads and checks such a class, and `client` runs it; only `Program.decode_messages` runs
+in `decoder`. `values`, `entries`, `states` and `messages` convert what it returns, and `mistakes`
+words its errors.
 """
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from io import BufferedReader
 from typing import NamedTuple
 
-__all__ = ["Program", "State"]
+__all__ = ["Program", "State", "Traffic"]
 
 
 class State(NamedTuple):
@@ -37,6 +39,21 @@ class State(NamedTuple):
     need none."""
     applied: int | None = None
     """The index of the last entry that its state machine has applied."""
+
+
+class Traffic(BufferedReader):
+    """A datagram between two servers, or one direction of a connection, as a binary file.
+
+    On a connection, a read waits until the sender has written enough, and never meets an end.
+    """
+
+    sender: int
+    receiver: int
+    port: int
+    """The port to which the datagram goes, or at which the connection was accepted."""
+    is_datagram: bool
+    is_reply: bool
+    """Whether the sender has accepted the connection, and not dialled it."""
 
 
 class Program:
@@ -96,11 +113,17 @@ class Program:
     snapshot_threshold: Callable[[], int]
     """Returns the number of entries after which the Raft should take a snapshot. It differs between
     runs, since each fixed number hides some bugs."""
-    limit: Callable[[str, int, int], int]
-    """``limit(name, least, usual)`` returns the value to use for a limit of the server, such as the
-    entries in a segment or a batch, the bytes in a page, or the length of a queue. It lies between
-    the least value with which the server must work, and that of production. All servers of a run
-    get the same one for a name, and most runs get a small one."""
+    _ask_for_limit: Callable[[str, int, int], int]
+
+    def limit(self, name: str, least: int, usual: int) -> int:
+        """Return the value to use for a limit of the server, such as the entries in a segment or a
+        batch, the bytes in a page, or the length of a queue.
+
+        It lies between ``least``, with which the server must still work, and ``usual``, the value
+        in production. All servers of a run get the same one for a name. Most runs get a small one,
+        so that they reach the code that handles a full segment or page.
+        """
+        return self._ask_for_limit(name, least, usual)
 
     def command(self) -> Sequence[str]:
         """Return the command line of this server, which must stay in the foreground.
@@ -145,6 +168,16 @@ class Program:
 
     def state(self) -> State:
         """Return this server's state; see `exact_states`."""
+        raise NotImplementedError
+
+    def decode_messages(self, traffic: Traffic) -> Iterator[Mapping[str, object]]:
+        """Yield each message of Raft in ``traffic``, as soon as its last byte is read.
+
+        A message has a ``kind``, such as ``"RequestVote"``, and the paper's fields; see
+        `raft_ref.program.messages.FIELDS`. Skip all other messages, or return at once if the
+        traffic has none of Raft. This method runs outside the servers' machines, so it can use
+        only `members`, `hosts` and `options`.
+        """
         raise NotImplementedError
 
     def take_snapshot(self) -> None:

@@ -7,7 +7,6 @@ copies this process for each life, at its first read of that descriptor.
 import gc
 import json
 import os
-import re
 import shutil
 import socket
 import sys
@@ -20,9 +19,10 @@ from typing import Any, NoReturn
 
 from raft_ref.program import Program, values
 from raft_ref.program.entries import VALUE
-from raft_ref.program.settings import defines, description, harmless_calls, load_program
+from raft_ref.program.mistakes import described, is_mistake
+from raft_ref.program.settings import configured, defines, description, harmless_calls, load_program
 from raft_ref.program.states import StateChanges
-from raft_ref.program.values import STATE_RAISES, AdapterMistake, plain, require
+from raft_ref.program.values import STATE_RAISES, plain, require
 
 _SUPERVISOR = 3
 _DIR = "/raft-ref/data"
@@ -49,10 +49,6 @@ _METHODS = {
     "set-up": "set_up_cluster",
 }
 """The method for each part of an adapter, by the world's name."""
-_MISTAKES = AdapterMistake, NameError, ImportError, NotImplementedError
-"""The exceptions that a fault of the cluster does not explain."""
-_OWN_MISTAKES = AttributeError, TypeError
-"""The same, unless a client library raises them, as many do for a connection that is gone."""
 
 
 def main(path: str) -> None:
@@ -65,7 +61,9 @@ def main(path: str) -> None:
             setup = json.loads(lines.readline())  # each life begins here, as a copy
             # It is the usual number of members if a description is wanted, and else 0.
             if setup["Describe"]:
-                _report(Description=description(program, setup["Describe"]))
+                decoder = [sys.executable, "-Bm", "raft_ref.program.decoder", os.getcwd(), path]
+                extra = {"Decoder": decoder} if defines(program, "decode_messages") else {}
+                _report(Description=description(program, setup["Describe"]) | extra)
             else:
                 # Otherwise every copy of the process would draw the same numbers.
                 if random := sys.modules.get("random"):
@@ -80,53 +78,19 @@ def _report(**fields: object) -> None:
     os.write(_SUPERVISOR, json.dumps(fields).encode())
 
 
-def _places(error: BaseException) -> Iterator[str]:
-    """Yield the adapter's line for each frame of ``error``, from the outermost; "" elsewhere."""
-    import traceback
-
-    for frame, line in traceback.walk_tb(error.__traceback__):
-        file = frame.f_code.co_filename
-        is_own = file.startswith(os.getcwd()) and not re.search("/lib/|/raft_ref/program/", file)
-        yield f" (line {line} of {os.path.relpath(file)})" if is_own else ""
-
-
-def _is_from_a_library(error: BaseException) -> bool:
-    """Return whether ``error`` was raised in other code that the adapter has called."""
-    *outer, innermost = _places(error)
-    return any(outer) and not innermost
-
-
-def _is_mistake(error: BaseException) -> bool:
-    """Return whether no state of the cluster explains ``error``."""
-    is_own = isinstance(error, _OWN_MISTAKES) and not _is_from_a_library(error)
-    return is_own or isinstance(error, _MISTAKES)
-
-
-def _described(error: BaseException) -> str:
-    """Return an error of the adapter in words, with its line."""
-    place = ["", *filter(None, _places(error))][-1]
-    kind = "" if isinstance(error, AdapterMistake) else f"{type(error).__name__}: "
-    is_missing = isinstance(error, ModuleNotFoundError)
-    remedy = ": install it with the Python that runs raft-ref" * is_missing
-    return f"{kind}{error}{place}{remedy}"
-
-
 def _give_up(error: BaseException) -> NoReturn:
     """End the check with an error in the adapter."""
-    os.write(2, f"\nthe adapter is wrong: {_described(error)}\n".encode())
+    os.write(2, f"\nthe adapter is wrong: {described(error)}\n".encode())
     os._exit(1)
 
 
 def _started(program: type[Program], setup: dict[str, Any]) -> Program:
     """Return the adapter of this life, whose server the supervisor then starts."""
-    adapter = program()
+    adapter = configured(program, setup)
     adapter.id = setup["ID"]
     adapter.life = setup["Life"]
-    adapter.members = setup["Members"]
-    adapter.hosts = {int(number): host for number, host in setup["Addresses"].items()}
     adapter.host = adapter.hosts[adapter.id]
     adapter.dir = _DIR
-    adapter.options = setup["Options"] or {}
     adapter.environment = dict(os.environ)
     adapter.election_timeout = plain(program.election_timeout)
     adapter.timeout = _CALL_TIMEOUT * adapter.election_timeout
@@ -137,7 +101,7 @@ def _started(program: type[Program], setup: dict[str, Any]) -> Program:
         return int(setup["SnapshotThreshold"])
 
     adapter.snapshot_threshold = snapshot_threshold
-    adapter.limit = _limit
+    adapter._ask_for_limit = _limit
     if program.harmless_calls:
         _report(Harmless=harmless_calls(program))
     command = adapter.command()
@@ -196,7 +160,7 @@ def _attempt(call: Callable[[], str]) -> dict[str, object]:
     try:
         return {"Value": call()}
     except BaseException as error:
-        if _is_mistake(error):
+        if is_mistake(error):
             _give_up(error)
         return {"HasFailed": True, "Error": f"{type(error).__name__}: {error}"}
 
@@ -209,8 +173,8 @@ def _set_up(adapter: Program, request: dict[str, Any]) -> dict[str, object]:
         try:
             _require_no_result(adapter, "set_up_cluster")
         except BaseException as error:
-            errors.append(_described(error))
-            if _is_mistake(error):
+            errors.append(described(error))
+            if is_mistake(error):
                 break
             time.sleep(adapter.election_timeout / 2)
         else:

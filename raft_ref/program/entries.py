@@ -6,7 +6,7 @@ left out, since it may differ between the servers' copies, as a time of arrival 
 """
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from typing import TypedDict
 
 from raft_ref.program import values
@@ -24,6 +24,13 @@ class Entry(TypedDict):
 
     Term: int
     Values: str
+
+
+def listed(given: object, where: str) -> list[object]:
+    """Return the entries of the list that is named ``where``, as they are."""
+    if isinstance(given, str | bytes | Mapping) or not isinstance(given, Iterable):
+        raise AdapterMistake(f"{where} is {given!r:.60}: give a list of entries")
+    return [*given]
 
 
 def read_entry(given: object, where: str) -> Entry:

@@ -11,6 +11,7 @@ from collections.abc import Mapping, Sequence
 from difflib import get_close_matches
 from errno import errorcode
 from inspect import iscoroutinefunction
+from typing import Any
 
 from raft_ref.program import Program
 from raft_ref.program.values import AdapterMistake, plain, require
@@ -59,6 +60,15 @@ def defines(program: type[Program], method: str) -> bool:
     return getattr(program, method) is not getattr(Program, method)
 
 
+def configured(program: type[Program], setup: Mapping[str, Any]) -> Program:
+    """Return an instance with the parts of a ``protocol.Setup`` that all servers share."""
+    adapter = program()
+    adapter.members = setup["Members"]
+    adapter.hosts = {int(number): host for number, host in setup["Addresses"].items()}
+    adapter.options = setup["Options"] or {}
+    return adapter
+
+
 def description(program: type[Program], usual_size: int) -> dict[str, object]:
     """Return the ``protocol.Description`` of a cluster that by default has ``usual_size`` members.
 
@@ -66,8 +76,8 @@ def description(program: type[Program], usual_size: int) -> dict[str, object]:
         AdapterMistake: if a setting is wrong.
     """
     # An attribute that is nearly one of `Program`'s, with a similarity of 0.87, is taken for a
-    # typo.
-    known = {*vars(Program), *Program.__annotations__}
+    # typo. No adapter defines `limit`, and many have a LIMIT of their own.
+    known = {*vars(Program), *Program.__annotations__} - {"limit"}
     for name in (it for it in dir(program) if it not in known and it[0] != "_"):
         for close in get_close_matches(name.lower(), known, 1, 0.87):
             raise AdapterMistake(f"it has {name}: rename that, or write {close}")

@@ -5,11 +5,11 @@ each change as a ``protocol.Change``. A log is compared with the last one, and o
 are read.
 """
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 from itertools import takewhile
 
 from raft_ref.program import State, values
-from raft_ref.program.entries import Entry, index_of, read_entry
+from raft_ref.program.entries import Entry, index_of, listed, read_entry
 from raft_ref.program.values import AdapterMistake
 
 _USUAL_SIZE = 64 << 10
@@ -72,7 +72,7 @@ class StateChanges:
         return change
 
     def _take_log(self, state: State) -> dict[str, object]:
-        given = _listed(state.log)
+        given = [] if state.log is None else listed(state.log, "State.log")
         first = values.number("State.first_index", state.first_index)
         if first is None and given:
             first = _first_index(given)
@@ -94,14 +94,6 @@ class StateChanges:
         self._sizes += (_COST_OF_ENTRY + len(repr(it)) for it in given[same:])
         change = {"first": first, "from": first + kept, "add": self._entries[kept:]}
         return {"log": change} if is_changed else {}
-
-
-def _listed(log: object) -> list[object]:
-    if log is None:
-        return []
-    if isinstance(log, str | bytes | Mapping) or not isinstance(log, Iterable):
-        raise AdapterMistake(f"State.log is {log!r:.60}: give a list of entries")
-    return [*log]
 
 
 def _first_index(given: list[object]) -> int | None:

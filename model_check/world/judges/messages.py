@@ -64,13 +64,15 @@ def judge_messages(
     unchecked: Collection[str],
     formed: int = 0,
     undecoded: str = "",
+    unread: str = NO_MESSAGES,
 ) -> JudgedMessages:
     """Check the file ``wire``, with the ``allowed`` deviations and without the ``unchecked``
     rules. Up to the line ``formed``, the adapter may have been joining the voters.
-    ``undecoded`` has the words for a gap in the file."""
+    ``undecoded`` has the words for a gap in the file, and ``unread`` those for one without
+    messages."""
     text = wire.read_bytes().lower()
     if not re.search(rb'"e": ?"(?:send|gap)"', text):
-        return JudgedMessages(obstacle=NO_MESSAGES)
+        return JudgedMessages(obstacle=unread)
     allowance = Allowance(allowed)
     recording, verdict = read_and_check_wire(wire, allowance=allowance)
     problems = [reason for reason in verdict.reasons if reason not in verdict.withheld]

@@ -38,7 +38,7 @@ from model_check.world.judges.effects import (
     with_advice,
 )
 from model_check.world.judges.failures import LIMITS, failure_findings, obstacles_of_kit
-from model_check.world.judges.messages import UNELECTED, JudgedMessages, judge_messages
+from model_check.world.judges.messages import NO_MESSAGES, UNELECTED, JudgedMessages, judge_messages
 from model_check.world.judges.milestones import run_milestones
 from model_check.world.judges.notes import (
     AcknowledgedNote,
@@ -208,11 +208,12 @@ class _Judges:
         items = [*notes_of(ItemNote, notes)]
         formed = next((it.line for it in notes_of(SetUpNote, notes)), 0)
         undecoded = self._kit.with_advice(world.undecoded, world.undecoded_advice)
+        unread = (harness.is_program and undecoded) or NO_MESSAGES
         self._messages = (
             JudgedMessages(obstacle="the adapter switches their check off")
             if world.ignores_messages
             else judge_messages(
-                ended.wire, items, harness.allowed, harness.unchecked, formed, undecoded
+                ended.wire, items, harness.allowed, harness.unchecked, formed, undecoded, unread
             )
         )
         self._states = states = StateJudge(

@@ -1,4 +1,4 @@
-"""The world decodes the JSON that servers send."""
+"""The world decodes the JSON that servers send, and pairs the messages that an adapter decodes."""
 
 from pathlib import Path
 

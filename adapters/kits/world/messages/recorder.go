@@ -1,8 +1,8 @@
 // Package messages decodes the servers' traffic, and records Raft's messages as the wire
 // (spec/formats/wire_format.md).
 //
-// It reads the bytes of net/rpc, JSON-RPC, HTTP/1 and gRPC, and plain values of gob or JSON. It runs in
-// the world, so it cannot change what the program does.
+// It reads the bytes of net/rpc, JSON-RPC, HTTP/1 and gRPC, and plain values of gob or JSON, unless
+// the adapter has a decoder of its own. It runs in the world, so it cannot change what the program does.
 //
 // The wire's rules need a handler to take effect between `deliver` and `handled`, and a reply to be
 // used after its `return`. Bytes give such bounds: `send` and `handled` are written when a server writes
@@ -30,6 +30,8 @@ type Config struct {
 	Failed func(server, sender int, method, problem string)
 	// Types has the names of the kinds that messages give as numbers.
 	Types map[int]string
+	// Decode, if not nil, replaces the built-in encodings; see adapted.go.
+	Decode func(Piece) Decoded
 }
 
 // A Message describes a request or a reply, so that faults can be aimed at it.
@@ -51,6 +53,9 @@ type Recorder struct {
 	newest           map[[2]int]int // by sending life and receiver, the last request with entries that has arrived
 	// backlogs has the requests whose reply may come on any connection.
 	backlogs backlogs
+	// deliveries has the requests that the adapter has decoded, and lastStream numbers its streams.
+	deliveries deliveries
+	lastStream int
 	// hasSeparateReplies is set once a reply has come as a message of its own.
 	hasSeparateReplies bool
 	// emptyVote is the method of a vote request whose call has returned nothing readable.
@@ -74,7 +79,7 @@ type call struct {
 
 // NewRecorder returns the recorder of one run.
 func NewRecorder(config Config) *Recorder {
-	return &Recorder{Config: config, items: map[string]int{}, newest: map[[2]int]int{}}
+	return &Recorder{Config: config, items: map[string]int{}, newest: map[[2]int]int{}, deliveries: deliveries{}}
 }
 
 // Describe takes the result of Services from a server.
@@ -86,10 +91,18 @@ func (r *Recorder) Describe(services []byte) {
 
 // Undecoded returns why the wire lacks messages, or "" if it has all.
 func (r *Recorder) Undecoded() string {
-	if r.gap.reason == "" && r.lastID == 0 {
-		return "no message between the servers has a field for the term"
+	switch {
+	case r.gap.reason != "" || r.lastID > 0:
+		return r.gap.reason
+	case r.Decode != nil:
+		return "the adapter has decoded no request"
 	}
-	return r.gap.reason
+	return "no message between the servers has a field for the term"
+}
+
+// LacksDecoder reports whether the wire might have all messages if the adapter decoded them.
+func (r *Recorder) LacksDecoder() bool {
+	return r.Decode == nil && r.Undecoded() != "" && r.gap.reason != usesTLS
 }
 
 // LacksTypes reports whether the wire might have all messages if Types named their kinds.
@@ -102,8 +115,10 @@ func (r *Recorder) TakeBytes() (bytes int) {
 }
 
 // Open begins to read a connection.
-func (r *Recorder) Open(dialer, acceptor int) network.Stream {
-	s := &stream{Recorder: r, calls: map[string]*call{}, grpcCalls: map[uint32]*grpcCall{}}
+func (r *Recorder) Open(route network.Route) network.Stream {
+	dialer, acceptor := route.Dialer, route.Acceptor
+	r.lastStream++
+	s := &stream{Recorder: r, route: route, number: r.lastStream, calls: map[string]*call{}, grpcCalls: map[uint32]*grpcCall{}}
 	s.sides = [2]side{{stream: s, from: dialer, to: acceptor, isDialer: true}, {stream: s, from: acceptor, to: dialer}}
 	return s
 }

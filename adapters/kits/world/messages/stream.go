@@ -13,12 +13,16 @@ import (
 	"iter"
 	"slices"
 	"strings"
+
+	"raftref/goroutines/network"
 )
 
 // A stream decodes the two directions of one connection.
 type stream struct {
 	*Recorder
-	sides [2]side // the dialer's, and the acceptor's
+	route  network.Route
+	number int
+	sides  [2]side // the dialer's, and the acceptor's
 	// calls has the unanswered requests of net/rpc and JSON-RPC, by their ids as text.
 	calls map[string]*call
 	// exchanges has the unanswered requests of HTTP/1, oldest first.
@@ -27,6 +31,8 @@ type stream struct {
 	grpcCalls map[uint32]*grpcCall
 	backlogs  backlogs
 	isClosed  bool
+	// hasMatchIndex is set once the adapter has decoded a reply that tells how far the logs match.
+	hasMatchIndex bool
 }
 
 // A side decodes what one end of a connection writes. Its decoder is a coroutine, so that it can
@@ -43,6 +49,8 @@ type side struct {
 	yield    func(struct{}) bool
 	// snapshotOn names the stream on which it has last begun a snapshot.
 	snapshotOn *backlogs
+	// isIgnored is set once the adapter's decoder wants no more of its bytes.
+	isIgnored bool
 
 	// These describe the messages that the current write has completed.
 	arrivals []func(life int)
@@ -55,11 +63,15 @@ func (s *stream) Sent(isReply bool, life int, data []byte) (arrived func(life in
 	if isReply {
 		w = &s.sides[1]
 	}
-	if w.resume == nil {
-		w.resume, w.stop = iter.Pull(w.run)
-	}
 	w.life, w.unread, w.arrivals, w.isVote = life, data, nil, false
-	w.resume()
+	if s.Decode != nil {
+		w.decodeByAdapter()
+	} else {
+		if w.resume == nil {
+			w.resume, w.stop = iter.Pull(w.run)
+		}
+		w.resume()
+	}
 	if arrivals := w.arrivals; arrivals != nil {
 		arrived = func(life int) {
 			for _, arrive := range arrivals {
@@ -71,6 +83,9 @@ func (s *stream) Sent(isReply bool, life int, data []byte) (arrived func(life in
 }
 
 func (s *stream) Close() {
+	if s.Decode != nil && !s.route.IsDatagram {
+		s.Decode(Piece{Stream: s.number, IsEnd: true})
+	}
 	s.isClosed = true
 	for i := range s.sides {
 		if stop := s.sides[i].stop; stop != nil {
@@ -89,6 +104,8 @@ func (w *side) Read(p []byte) (int, error) {
 	w.unread = w.unread[n:]
 	return n, nil
 }
+
+const usesTLS = "a connection between the servers uses TLS"
 
 // httpMethods has the first four bytes of HTTP's requests.
 var httpMethods = []string{"GET ", "PUT ", "POST", "HEAD", "PATC", "DELE", "CONN", "OPTI"}
@@ -117,7 +134,7 @@ func (w *side) run(yield func(struct{}) bool) {
 			w.readHTTP2()
 		// These bytes begin a handshake of TLS.
 		case start[0] == 22 && start[1] == 3:
-			obstacle = "a connection between the servers uses TLS"
+			obstacle = usesTLS
 			require(false)
 		case isGob(start):
 			w.readGob()

@@ -149,7 +149,7 @@ func (e *endpoint) write(data []byte) {
 	// The tap reads along to record Raft's messages. It tells which are votes, which may be delayed
 	// more.
 	if e.stream == nil && e.Tap != nil && e.host != e.peer.host {
-		e.stream = e.Tap.Open(e.dialer.host.server, e.acceptor.host.server)
+		e.stream = e.Tap.Open(Route{Dialer: e.dialer.host.server, Acceptor: e.acceptor.host.server, Port: e.remote.port})
 	}
 	if e.stream != nil {
 		first.arrived, isVote = e.stream.Sent(e == &e.acceptor, e.life, data)

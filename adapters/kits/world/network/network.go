@@ -52,7 +52,14 @@ type Packet struct {
 // A Tap reads the traffic, and changes nothing.
 type Tap interface {
 	// Open begins a connection, or a single datagram.
-	Open(dialer, acceptor int) Stream
+	Open(Route) Stream
+}
+
+// A Route describes a connection between two servers, or a datagram.
+type Route struct {
+	Dialer, Acceptor int
+	Port             int // the acceptor's
+	IsDatagram       bool
 }
 
 // A Stream reads the two directions of a connection.
@@ -279,7 +286,7 @@ func (n *Network) sendDatagram(from *host, f frame) {
 	random, packet := n.newStream(from, to), Packet{From: from.server, To: to.server}
 	var arrived func(int)
 	if n.Tap != nil && from != to {
-		stream := n.Tap.Open(from.server, to.server)
+		stream := n.Tap.Open(Route{Dialer: from.server, Acceptor: to.server, Port: f.remote.port, IsDatagram: true})
 		arrived, packet.IsVote = stream.Sent(false, from.life, f.data)
 		stream.Close()
 	}

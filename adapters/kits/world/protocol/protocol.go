@@ -124,6 +124,8 @@ type Description struct {
 	DoubtsStates bool `json:",omitempty"`
 	// IsProgram marks the supervisor. Only a program's adapter may have the step SetUp.
 	IsProgram, HasSetUp bool `json:",omitempty"`
+	// Decoder is the command that runs the decoder of a program's adapter, if it has one.
+	Decoder []string `json:",omitempty"`
 }
 
 // Faults is a set of kinds of faults.

@@ -33,6 +33,7 @@
 //
 //	clock.go     timed actions, and streams of random numbers
 //	lives.go     starts and ends processes, with exits.go and settling.go; reports.go takes their reports
+//	decoder.go   lets a program's adapter decode the servers' traffic
 //	setup.go     lets the adapter form the cluster
 //	schedule.go  the items; faults.go, clocks.go, upgrades.go, clients.go and members.go carry them out
 //	choices.go   the items for what Linux leaves open, such as the order of a directory
@@ -173,7 +174,7 @@ func (w *world) startCluster() {
 	if isHello() {
 		w.exit(0)
 	}
-	w.unit, w.recorder.Types = w.ElectionTimeout, w.MessageTypes
+	w.unit, w.recorder.Types, w.recorder.Decode = w.ElectionTimeout, w.MessageTypes, w.startDecoder()
 	w.choose()
 	w.network = network.New(network.Config{
 		Seed: w.seed, Addresses: w.Addresses, IsCalm: steering.Number("CALM") != 0, Choices: w.networkChoices(),

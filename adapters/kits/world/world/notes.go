@@ -127,12 +127,14 @@ func (w *world) noteWorld() {
 	if w.has[protocol.Call] {
 		has = append(has, "calls")
 	}
-	var typesAdvice *advice
+	var undecodedAdvice *advice
 	if w.recorder.LacksTypes() {
-		typesAdvice = advise("name-message-types")
+		undecodedAdvice = advise("name-message-types")
+	} else if w.recorder.LacksDecoder() {
+		undecodedAdvice = advise("define-decode")
 	}
 	note("world", object{
-		"undecoded_advice": typesAdvice, "has_cut_value": w.hasCutValue, "limits": w.limitRanges,
+		"undecoded_advice": undecodedAdvice, "has_cut_value": w.hasCutValue, "limits": w.limitRanges,
 		"servers": w.Members, "spares": append([]int{}, w.Spares...), "election_timeout_ms": milliseconds(w.unit),
 		"has": has, "left_out": w.unreached(), "lacks": w.lacks(), "undecoded": w.recorder.Undecoded(), "warnings": w.warnings,
 		"work": w.lateWork(), "loaded": w.loaded, "disk_faults": w.diskFaultNames(),

@@ -125,8 +125,8 @@ type garbler struct {
 	network.Stream
 }
 
-func (g garbler) Open(dialer, acceptor int) network.Stream {
-	return garbler{Stream: g.Tap.Open(dialer, acceptor)}
+func (g garbler) Open(route network.Route) network.Stream {
+	return garbler{Stream: g.Tap.Open(route)}
 }
 
 func (g garbler) Sent(isReply bool, life int, data []byte) (func(int), bool) {
