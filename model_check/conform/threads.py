@@ -60,6 +60,7 @@ from model_check.world.judges.dependency_bugs import dependency_bug_of
 from model_check.world.judges.notes import Omission
 from model_check.world.replay import replay_saved
 from model_check.world.runs import HarnessRun, RunManner, run_and_check
+from model_check.world.scenes import round_length
 from model_check.world.search import (
     RUNS,
     WORLD_RUNS,
@@ -114,7 +115,7 @@ class ThreadedCheck:
         if options.plan.depth == "quick" and self.target.has_own_adapter:
             runs = ceil(runs * (self.target.quick_share or 1))
         search = replace(
-            self._search(scenes + runs),
+            self._search(round_length(scenes) + runs),
             scenes=scenes,
             harness=replace(harness, command=command, writable=hits_files(command)),
             fail_on=options.plan.fail_on,
@@ -219,7 +220,7 @@ class ThreadedCheck:
         harness = self._harness
         options = dict(self.options.settings.options)
         if not harness.is_world:
-            return Calibration(harness)
+            return Calibration(harness, "", {})
         deadline = self.options.deadline()
         with self.observer.status(_CALM) as update, enforced(deadline), deadline.phase(_CALM):
             tested, doubt, scenes = calibrated(harness, options, update)
@@ -354,7 +355,7 @@ class ThreadedCheck:
         before = search.baseline[: len(self.options.baseline.entries)]
         reasons = [*result.inconclusive_reasons]
         verdict: CheckVerdict = "inconclusive" if reasons else "conforms"
-        is_complete = result.runs == search.runs
+        is_complete = result.runs == result.planned
         failing = [cause for cause in result.causes if cause.fails] or result.causes
         if failing:
             verdict = "inconclusive" if all(it.worst.is_undecided for it in failing) else "violates"

@@ -25,6 +25,7 @@ from pathlib import Path
 from model_check.findings.availability import AvailabilityLimit
 from model_check.findings.races import accepts
 from model_check.findings.signature import Baseline, Signature
+from model_check.scenes import SCENES
 from model_check.support.advice import Advice
 from model_check.support.deadline import Deadline, enforced, interrupts_deferred
 from model_check.support.worker_processes import workers
@@ -82,6 +83,11 @@ class Batch:
         """The number of runs so far."""
         return self._progress.done
 
+    @property
+    def planned(self) -> int:
+        """The number of runs of a complete search, with the retries of scenes so far."""
+        return self._progress.planned
+
     def make_runs(self) -> None:
         """Make the runs, until all are made, a finding suffices, or an interrupt comes."""
         search = self._search
@@ -123,15 +129,26 @@ class Batch:
     def _planned(
         self, runner: Runner, untaken: dict[int, Future[HarnessRun]]
     ) -> Iterator[HarnessRun]:
-        """Yield the runs. Those that were begun before the haste are dropped, so that the result
-        does not depend on the number of workers."""
+        """Yield the planned runs, and then those that scenes need for their goals. Runs that were
+        begun in vain are dropped, so that the result does not depend on the number of workers."""
+
+        def drop_begun() -> None:
+            while untaken:
+                untaken.popitem()[1].cancel()
+
         for run in runner.planned(untaken):
             yield run
             if self._excess_before_haste:
-                while untaken:
-                    untaken.popitem()[1].cancel()
+                drop_begun()
                 yield from runner.planned(untaken, hasty_from=self.runs)
                 return
+        for scene in SCENES:
+            is_needed = scene.main_property and scene.name in self._search.scenes
+            retries = runner.retried(scene.name, untaken) if is_needed else iter(())
+            while not self.scope.goals[scene.name] and (retry := next(retries, None)):
+                self._progress.planned += 1
+                yield retry
+            drop_begun()
 
     def _take(self, run: HarnessRun) -> HarnessRun:
         """Count a run, and show its findings of new kinds. Return it with the wanted findings."""

@@ -24,6 +24,7 @@ from model_check.world.judges.run import JudgedRun, judge_run
 from model_check.world.runner.activity import naming_long_runs
 from model_check.world.runner.process import RunSpec
 from model_check.world.runs import RefusedSettings, start_run, with_last_lines
+from model_check.world.scenes import Ways, round_length
 from model_check.world.sources import STALE_READ, Crash, RunFinding
 from raft_ref.program.values import STATE_RAISES
 
@@ -39,10 +40,10 @@ class Calibration(NamedTuple):
 
     harness: Harness
     """The harness with the rules that are in doubt, and with the traits of its adapter."""
-    doubt: str = ""
+    doubt: str
     """The evidence against those rules; empty without any."""
-    scenes: int = 0
-    """The number of scenes that the world has."""
+    scenes: Ways
+    """The scenes that the Raft can play."""
 
 
 def calibrated(
@@ -56,7 +57,7 @@ def calibrated(
         TargetError: if the world cannot run the adapter.
     """
     seen: dict[str, list[RunFinding]] = {}
-    scenes = 0
+    scenes: Ways = {}
     checks = set[str]()
     with (
         TemporaryDirectory(prefix="raft-ref-runs-", ignore_cleanup_errors=True) as name,
@@ -65,21 +66,23 @@ def calibrated(
         for seed in range(CALM_RUNS):
             show(f"{seed} of {CALM_RUNS} runs without faults")
             run = _calm_run(harness, options, Path(name), seed)
-            scenes = run.world.scenes
+            scenes = max(scenes, run.world.scenes, key=round_length)
             checks = checks | run.world.checks
             if _failures(run):
-                return Calibration(harness, scenes=scenes)  # even without faults
+                return Calibration(harness, "", scenes)  # even without faults
             for finding in run.found:
                 seen.setdefault(finding.rule, []).append(finding)
         takes_long_values = long_value_doubt(harness, options, Path(name)) is None
         harness = replace(harness, takes_long_values=takes_long_values)
+        if not takes_long_values:  # some ways need them
+            scenes = _calm_run(harness, options, Path(name)).world.scenes
         if "applied entries" in checks:
             # Repeat a command, to learn whether the adapter reports a skipped retry as applied.
             retried = _calm_run(harness, options, Path(name), control="retry")
             harness = replace(harness, skips_repetitions=retried.world.skips_repetitions)
     common = [findings[0] for findings in seen.values() if 2 * len(findings) >= CALM_RUNS]
     if not common:
-        return Calibration(harness, scenes=scenes)
+        return Calibration(harness, "", scenes)
     return Calibration(
         replace(harness, doubted=doubted_rules(it.rule for it in common)),
         f"even without faults they seem to break {common[0].rule}: {common[0].summary}",

@@ -51,9 +51,12 @@ def control_results(
     """Return the result of each control that applies to the runs in ``scope``."""
     # The controls that each kind of staged damage tests, by the world's name for that damage.
     runs = {"amnesia": [Control.LOST_ENTRY, Control.FORGOTTEN_VOTE]}
-    # Many programs tell no term. The pass then says that it rests on what the clients have seen.
-    if harness.is_program and not (scope.checks["ElectionSafety"] or scope.mostly_judges_messages):
-        runs["amnesia"].remove(Control.FORGOTTEN_VOTE)
+    signs_of = _SIGNS
+    # Many adapters tell no term. A second vote must then show in what the clients see.
+    shows_terms = scope.checks["ElectionSafety"] or scope.mostly_judges_messages
+    if not shows_terms and (harness.is_program or "state" not in scope.has):
+        runs = {"amnesia": [Control.LOST_ENTRY], "second-vote": [Control.FORGOTTEN_VOTE]}
+        signs_of = _SIGNS | {Control.FORGOTTEN_VOTE: _SIGNS[Control.LOST_ENTRY]}
     if "read" in scope.has:
         runs["old-answer"] = [Control.STALE_READ]
     results = list[ControlResult]()
@@ -62,7 +65,7 @@ def control_results(
         for finding in _findings(harness, options, name):
             if finding.judge != "wire" or scope.mostly_judges_messages:
                 signs = {finding.rule, finding.signature.key}
-                missing -= {control for control in controls if signs & _SIGNS[control]}
+                missing -= {control for control in controls if signs & signs_of[control]}
             if not missing:
                 break
         remedies = {it: harness.worded(_REMEDIES[it]) for it in controls}

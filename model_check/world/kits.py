@@ -121,6 +121,10 @@ _GO_ADVICE = {
         "server's Log and Commit"
     ),
     "show-progress": "set Raft.Write or State.Commit, or call s.Apply",
+    "show-steps": (
+        "check Config.ElectionTimeout, give the adapter a State with Term, VotedFor, Role and Log, "
+        "or give a greater --depth"
+    ),
     "show-stale-read": "let Read return the Value of the last committed Command with that Key",
     # For a finding.
     "see-addresses": "see Config.Address",
@@ -195,6 +199,9 @@ _PROGRAM_ADVICE = {
     "show-leaders": "let Program.state return the term and the role",
     "show-lost-entry": "define Program.read, or let Program.state return log and commit",
     "show-progress": "let Program.write return only once the write is committed",
+    "show-steps": (
+        "check Program.election_timeout, define Program.state, or give a greater --depth"
+    ),
     "show-stale-read": "let Program.read return the key's last committed value",
     # For a finding.
     "see-addresses": "use Program.hosts",

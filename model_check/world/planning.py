@@ -16,7 +16,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import Executor, Future
 from dataclasses import dataclass, field, replace
 from functools import partial
-from itertools import chain, islice
+from itertools import cycle, islice
 from pathlib import Path
 
 from model_check.findings.consequence import FailOn
@@ -29,7 +29,7 @@ from model_check.world.harness import Harness
 from model_check.world.judges.notes import Omission
 from model_check.world.runner.series import results_in_order
 from model_check.world.runs import HarnessRun, RunManner, run_and_check
-from model_check.world.scenes import HASTY, patient_seed, scene_seeds
+from model_check.world.scenes import HASTY, Ways, patient_seed, scene_seed, with_scenes
 from model_check.world.tally import SimilarViolations
 from model_check.world.upgrades import with_upgrades
 
@@ -39,6 +39,8 @@ WORLD_RUNS = {"quick": 200, "standard": 1_500, "deep": 15_000}
 """The same for the world, whose runs take longer."""
 _REPEATED_ONE_IN = 25
 """The world makes one in this many runs twice, beginning with the first."""
+_MOST_RETRIES = 12
+"""The number of further runs for a scene that has missed its goal, and is needed for a pass."""
 DIRECTED = 1 << 62
 """The seeds above this one give *directed* runs, each of which aims at one kind of fault."""
 _DIRECTED_ONE_IN = 3
@@ -80,8 +82,8 @@ class ThreadedSearch:
     the examples."""
     shortens: bool = True
     """Whether to look for simpler examples."""
-    scenes: int = 0
-    """The number of the first ``runs`` that are the world's scenes."""
+    scenes: Ways = field(default_factory=dict)
+    """The world's scenes that are among the ``runs``."""
     is_calm: bool = False
     """Whether the world makes its runs without faults, and each twice."""
     without_upgrades: Omission | None = None
@@ -133,24 +135,33 @@ class Runner:
         that were begun, but not yet yielded. With ``hasty_from``, skip that many runs, and make the
         others hasty."""
         harness = self.search.harness
-        twice = frozenset[int]()
         chain_of_seeds = seeds_from(self.search.seed)
         if harness.is_world:
-            scenes = scene_seeds(self.search.scenes, seeds_from(self.search.seed))
-            chain_of_seeds = chain(scenes, chain_of_seeds)
+            draws = seeds_from(self.search.seed)
+            chain_of_seeds = with_scenes(chain_of_seeds, self.search.scenes, draws)
             if harness.base_adapter:
                 others = islice(seeds_from(self.search.seed + 1), 1, None)
                 chain_of_seeds = with_upgrades(chain_of_seeds, others)
-            step = 1 if self.search.is_calm else _REPEATED_ONE_IN
-            twice = frozenset(islice(seeds_from(self.search.seed), 0, self.search.runs, step))
         else:
             chain_of_seeds = with_disk_faults(chain_of_seeds)
+        seeds = [*islice(chain_of_seeds, self.search.runs)]
+        step = 1 if self.search.is_calm else _REPEATED_ONE_IN
+        twice = frozenset(seeds[::step] if harness.is_world else ())
         haste = HASTY if hasty_from else 0
-        seeds = (seed | haste for seed in islice(chain_of_seeds, hasty_from, self.search.runs))
-        make = partial(
-            _planned_run, twice=twice, is_calm=self.search.is_calm, baseline=self.search.baseline
-        )
-        runs = self._results(make, ((harness, seed) for seed in seeds), untaken)
+        return self._runs((seed | haste for seed in seeds[hasty_from:]), twice, untaken)
+
+    def retried(self, scene: str, untaken: dict[int, Future[HarnessRun]]) -> Iterator[HarnessRun]:
+        """Yield further runs of a scene, in each of its ways in turn."""
+        draws = islice(seeds_from(self.search.seed + 2), 1, _MOST_RETRIES + 1)
+        ways = zip(cycle(self.search.scenes[scene]), draws, strict=False)
+        return self._runs((scene_seed(scene, *it) for it in ways), frozenset(), untaken)
+
+    def _runs(
+        self, seeds: Iterable[int], twice: frozenset[int], untaken: dict[int, Future[HarnessRun]]
+    ) -> Iterator[HarnessRun]:
+        search = self.search
+        make = partial(_planned_run, twice=twice, is_calm=search.is_calm, baseline=search.baseline)
+        runs = self._results(make, ((search.harness, seed) for seed in seeds), untaken)
         for number, run in enumerate(runs):
             untaken.pop(number, None)
             yield run

@@ -71,6 +71,7 @@ def replay_saved(saved: SavedRun, search: ThreadedSearch) -> tuple[ThreadedResul
     result = ThreadedResult(
         search=replace(search, seed=saved.seed, runs=1 + variations),
         runs=1 + variations,
+        planned=1 + variations,
         causes=numbered(causes_of(groups, search)),
         seen=frozenset(),
         reached=shown.reached,

@@ -49,6 +49,7 @@ from model_check.world.judges.run import WorldRun, excused_refusal, judge_run
 from model_check.world.kits import FINISH_START
 from model_check.world.runner.process import ClusterProgram, EndedRun, RunSpec, run_once
 from model_check.world.runner.series import event_counts
+from model_check.world.scenes import scene_of
 from model_check.world.sources import (
     STALE_READ,
     FindingSource,
@@ -170,7 +171,10 @@ def start_run(
     )
     variables = {"OPTIONS": msgspec.json.encode(options or {}).decode(), **(settings or {})}
     if harness.is_world:
+        scene, way = scene_of(spec.seed) or ("", 0)
         variables |= {
+            "SCENE": scene,
+            "WAY": way,
             "SERVERS": harness.servers,
             "SNAPSHOTS": int(harness.may_snapshot),
             "SHORT_VALUES": int(not harness.takes_long_values),

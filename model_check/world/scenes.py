@@ -1,32 +1,75 @@
-"""The seeds of the world's scenes: the scripted runs in its ``scenes.go``.
+"""The seeds with which the world plays the scenes of `model_check.scenes`.
 
-The *world* is the Go program that simulates a user's cluster. Most of its runs are random, but the
-first of a check follow scripts, so that certain situations always occur. A scene is chosen by bits
-of the seed, so it is repeated, compared with a base and saved like any other run.
+The *world* is the Go program that simulates a user's cluster. Its ``scenes.go`` has several scripts
+for each scene, its *ways*, and tells which of them a Raft can play. A seed names the scene and the
+way, and draws all else. So a scene is repeated, compared with a base and saved like any other run.
 """
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from itertools import chain, islice
 
+from model_check.scenes import SCENES, plays
 from model_check.world.sources import RunFinding
 
-_SHIFT = 56
-_MASK = 31
-"""The five bits of a seed from `_SHIFT` on are the number of its scene; 0 means a random run."""
+type Ways = Mapping[str, Sequence[int]]
+"""The numbers of the ways that a Raft can play, by the name of their scene."""
+
+_SCENE = 1 << 61
+"""The bit of a seed that plays a scene. Its low bits, modulo the number of scenes, say which."""
+_WAY_SHIFT = 56
+_WAY_MASK = 31
+_LOW_BITS = 1 << 40
 _PATIENT = 1 << 55
 """The bit of a seed whose scene first waits for all voters to join; see `patient_seed`."""
 HASTY = 1 << 53
 """The bit of a seed whose run is cut if it does not recover soon; see the world's ``work.go``."""
 _OF_LASTING_FAULTS = "majority-", "minority"
+_RANDOM_RUNS_BETWEEN = 2
+"""After the first round, this many random runs lie between two scenes."""
+_NAMES = [scene.name for scene in SCENES]
 
 
-def scene_seeds(count: int, seeds: Iterable[int]) -> list[int]:
-    """Return the seeds of ``count`` scenes, whose timing ``seeds`` choose.
+def scene_seed(name: str, way: int = 0, seed: int = 0) -> int:
+    """Return a seed that plays a scene in one way. ``seed`` chooses the rest of the run.
 
-    >>> [hex(seed) for seed in scene_seeds(2, [7, 8, 9])]
-    ['0x100000000000007', '0x200000000000008']
+    >>> scene_of(scene_seed("rivals", 2, seed=77))
+    ('rivals', 2)
     """
-    numbered = zip(range(1, count + 1), seeds, strict=False)
-    return [number << _SHIFT | seed % (1 << 40) for number, seed in numbered]
+    low = seed % (_LOW_BITS // len(_NAMES)) * len(_NAMES) + _NAMES.index(name)
+    return _SCENE | way << _WAY_SHIFT | low
+
+
+def scene_of(seed: int) -> tuple[str, int] | None:
+    """Return the scene and the way of a seed; None for a random run."""
+    if not seed & _SCENE:
+        return None
+    return _NAMES[seed % _LOW_BITS % len(_NAMES)], seed >> _WAY_SHIFT & _WAY_MASK
+
+
+def round_length(ways: Ways) -> int:
+    """Return the number of runs that play each of ``ways`` once."""
+    return sum(map(len, ways.values()))
+
+
+def with_scenes(seeds: Iterable[int], ways: Ways, draws: Iterator[int]) -> Iterator[int]:
+    """Yield a seed for each of ``ways``, and then ``seeds`` with further scenes among them. The
+    scenes take their other details from ``draws``.
+
+    >>> planned = with_scenes(range(5), {"rivals": [0, 2]}, iter(range(9)))
+    >>> [scene_of(seed) or seed for seed in planned]
+    [('rivals', 0), ('rivals', 2), 0, 1, ('rivals', 0), 2, 3, ('rivals', 2), 4]
+    """
+    playable = [scene for scene in SCENES if scene.name in ways]
+    once = plays([scene._replace(plays=len(ways[scene.name])) for scene in playable])
+    played = (
+        scene_seed(scene.name, ways[scene.name][number % len(ways[scene.name])], next(draws))
+        for scene, number in chain(islice(once, round_length(ways)), plays(playable))
+    )
+    yield from islice(played, round_length(ways))
+    for number, seed in enumerate(seeds, start=1):
+        yield seed
+        if number % _RANDOM_RUNS_BETWEEN == 0:
+            yield from islice(played, 1)
 
 
 def patient_seed(seed: int, findings: Iterable[RunFinding]) -> int | None:
@@ -37,5 +80,5 @@ def patient_seed(seed: int, findings: Iterable[RunFinding]) -> int | None:
     that first waits as long as for any recovery.
     """
     counts_voters = any(it.signature.key.startswith(_OF_LASTING_FAULTS) for it in findings)
-    is_first = seed >> _SHIFT & _MASK and not seed & _PATIENT
+    is_first = seed & _SCENE and not seed & _PATIENT
     return seed | _PATIENT if counts_voters and is_first else None

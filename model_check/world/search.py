@@ -18,6 +18,7 @@ from collections import Counter
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
+from itertools import chain
 from pathlib import Path
 
 from model_check.adequacy import OF_HISTORY, OF_RECORDING, OF_SERVICE, Adequacy, adequacy
@@ -25,6 +26,8 @@ from model_check.findings.availability import AvailabilityLimit
 from model_check.findings.base import OldViolations
 from model_check.findings.controls import ControlResult
 from model_check.findings.grouping import ViolationGroup, grouped, numbered
+from model_check.scenes import SCENES, Scene
+from model_check.support.advice import Advice
 from model_check.support.deadline import Deadline, enforced
 from model_check.world.batch import Batch
 from model_check.world.examples.keeping import (
@@ -60,6 +63,8 @@ class ThreadedResult:
 
     search: ThreadedSearch
     runs: int
+    planned: int
+    """The number of runs of the complete search."""
     causes: tuple[ViolationGroup[SimilarViolations], ...]
     """The new causes, the worst first. The evidence of each is its groups."""
     seen: frozenset[int]
@@ -91,12 +96,26 @@ class ThreadedResult:
         has_clients = "read" in has and "write" in has
         # Choose the milestones, such as a commit, that a pass requires. A single server cannot
         # reach those of a cluster, so they count as out of bounds.
-        needs = OF_SERVICE if has_clients else OF_RECORDING
+        usual = OF_SERVICE if has_clients else OF_RECORDING
         if (has_clients or harness.is_program) and "election" not in self.milestones:
-            needs = OF_HISTORY
+            usual = OF_HISTORY
         bounded = OF_RECORDING if harness.servers == 1 else ()
         remedy = "give a greater --depth, or leave out fewer faults"
-        return adequacy(needs, self.milestones, remedy, allowed=allowed, bounded=bounded)
+        needs = dict(usual)
+        reached = {*self.milestones}
+        for scene, runs in self.scenes.items():
+            reached |= {scene.goal} if runs else set()
+            if name := scene.main_property:
+                needs[name] = [*needs.get(name, ()), scene.goal]
+        if self.milestones.issuperset(chain(*usual.values())):
+            remedy = harness.worded(Advice("show-steps"))
+        return adequacy(needs, reached, remedy, allowed=allowed, bounded=bounded)
+
+    @property
+    def scenes(self) -> dict[Scene, int]:
+        """The scenes that the Raft can play, each with the number of runs that show its goal."""
+        goals = self.scope.goals if self.scope else Counter()
+        return {scene: goals[scene.name] for scene in SCENES if scene.name in self.search.scenes}
 
     def repeats(self, group: SimilarViolations) -> bool:
         """Return whether the finding of the group's example can be shown again."""
@@ -157,6 +176,7 @@ def search_runs(
     return ThreadedResult(
         search=search,
         runs=batch.runs,
+        planned=batch.planned,
         causes=numbered(causes_of(groups, search)),
         seen=batch.tally.seen,
         reached=dict(batch.reached),

@@ -140,9 +140,9 @@ def test_nodes_without_faults_pass_with_a_note(tmp_path):
 def test_a_run_of_the_world_needs_a_second_leader(tmp_path):
     def untested(notes):
         reached = notes.judged(tmp_path).world.milestones
-        search = SimpleNamespace(harness=Harness(()))
+        search = SimpleNamespace(harness=Harness(()), scenes={})
         empty = {"runs": 1, "causes": (), "seen": frozenset(), "inconclusive_reasons": ()}
-        result = ThreadedResult(search=search, reached={}, milestones=reached, **empty)
+        result = ThreadedResult(search=search, planned=1, reached={}, milestones=reached, **empty)
         return [*result.adequacy(()).untested]
 
     assert untested(healthy()) == [ES, LC]

@@ -19,7 +19,7 @@ from model_check.building.projects.scaffold.plan import _around_example
 from model_check.world.harness import Harness
 from model_check.world.planning import seeds_from
 from model_check.world.runs import HarnessRun, RunManner, run_and_check
-from model_check.world.scenes import scene_seeds
+from model_check.world.scenes import with_scenes
 from tests.support.edits import TextEdit, edits_in
 
 SCRIPT = Path(__file__).parents[1] / "integration/programs/adapter.py"
@@ -71,7 +71,7 @@ def runs_of(
     """Yield the first runs of a check: the scenes, and then random runs."""
     calm = run_and_check(harness, 0, directory, frozenset(), options, RunManner(is_calm=True))
     calm.discard()
-    seeds = chain(scene_seeds(calm.world.scenes, seeds_from(0)), seeds_from(0))
+    seeds = with_scenes(seeds_from(0), calm.world.scenes, seeds_from(0))
     for seed in islice(seeds, count):
         manner = RunManner(is_repeated=is_repeated)
         run = run_and_check(harness, seed, directory, frozenset(), options, manner)

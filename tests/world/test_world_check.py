@@ -57,7 +57,7 @@ def world(tmp_path, monkeypatch):
     def set_runs(*runs, other=None):
         given = {"other": other or healthy().given(), **dict(zip(SEEDS, runs, strict=False))}
         damaged = forgetting().state(2, term=2, role="leader").given()
-        return recorded_program(program.parent, {"amnesia": damaged, **given})
+        return recorded_program(program.parent, {"amnesia": damaged, "second-vote": damaged, **given})
 
     set_runs()
     return set_runs
@@ -177,7 +177,7 @@ def test_a_project_may_ask_for_a_share_of_the_quick_runs(report, monkeypatch):
 
 
 def test_a_pass_names_its_share_of_the_random_runs(world, answer, monkeypatch):
-    world(other=healthy().given(scenes=1))
+    world(other=healthy().given(scenes={"steady-load": [0]}))
     assert "limits random runs" in flat(answer(0, CONFORM))
     monkeypatch.setattr(LibraryOptions, "target", replace(LibraryOptions.target, quick_share=0.5))
     assert "only 67% of the usual random runs" in flat(answer(0, CONFORM))

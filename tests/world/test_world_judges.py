@@ -361,6 +361,13 @@ def test_a_lost_write_shows_although_every_log_is_compacted_later(found):
     assert found(run.state(2, commit=2, log="2", first=2)) == [LOST]
 
 
+def test_a_log_that_begins_after_a_snapshot_does_not_set_the_first_index(found):
+    run = WorldNotes().state(1, log="").state(2, log="").restart(2)
+    run.write(2, "v0001").write(2, "v0002").state(2, commit=2, log="1:v0001 1:v0002")
+    run.write(2, "v0003").state(1, commit=3, log="1:v0003", first=3)
+    assert found(run) == []
+
+
 def test_a_read_shows_a_commit(tmp_path):
     run = WorldNotes().write(1, "v0001", is_acknowledged=False)
     run._operations.append(

@@ -24,7 +24,7 @@ from model_check.findings.location import CauseLocation
 from model_check.findings.promises import LibraryPromise
 from model_check.findings.settings import SettingValue, changed_settings
 from model_check.output.report import Count, Report, ReportPart
-from model_check.world.judges.notes import LeftOut
+from model_check.world.judges.notes import LeftOut, RunSizes
 from model_check.world.judges.records import Difference
 from model_check.world.sources import FindingSource
 from model_check.world.tally import SimilarViolations, runs_of
@@ -99,6 +99,9 @@ class ThreadedScope(ReportPart, frozen=True, kw_only=True):
     """The number of runs that were made twice."""
     differences: Sequence[Difference]
     """Those of them that have differed."""
+    scenes: Mapping[str, Count] = {}
+    """The scenes that the Raft can play, each with the number of runs that show its goal."""
+    largest: RunSizes | None = None
 
 
 class ThreadedReport(Report, frozen=True, kw_only=True):
@@ -143,7 +146,7 @@ def threaded_report(outcome: ThreadedOutcome, reason: str) -> ThreadedReport:
         library=outcome.target.library_part,
         seed=result.search.seed,
         runs=result.runs,
-        planned=result.search.runs,
+        planned=result.planned,
         reached=result.reached,
         causes=[_cause_part(cause, outcome) for cause in outcome.causes],
         doubts=result.inconclusive_reasons,
@@ -168,6 +171,8 @@ def _scope_part(work: ThreadedWork) -> ThreadedScope | None:
         faults_left_out=[*faults_left_out(work)],
         deviations=sorted(scope.deviations),
         repeated=scope.repeated,
+        scenes={scene.name: runs for scene, runs in work.result.scenes.items()},
+        largest=scope.sizes,
         differences=scope.differences,
     )
 

@@ -7,5 +7,6 @@ violations, which form a *group*. The group's *example* is the one run that the 
 - `shorten`: removes items from the schedule of a finding.
 - `attempts`: makes the runs with which `shorten` tests a change.
 - `saved`: the file of a run.
+- `migration`: opens those of earlier releases.
 - `keeping`: shortens the example of each group, and writes its files.
 """

@@ -91,7 +91,7 @@ def sparing(run: HarnessRun, forms: Iterable[str]) -> RunSchedule:
     assert schedule is not None
     spared = {"spares": sorted(forms)}
     items = (it | spared if it["kind"] in ("power", "torn-record") else it for it in schedule.items)
-    return RunSchedule(schedule.end, tuple(items))
+    return schedule._replace(items=tuple(items))
 
 
 def schedule_of(group: SimilarViolations) -> RunSchedule:

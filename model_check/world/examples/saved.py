@@ -17,8 +17,9 @@ from msgspec import UNSET, Meta, Struct, UnsetType
 
 from model_check.findings.stall import PROGRESS
 from model_check.inputs.documents import read_json, require_json
+from model_check.world.examples.migration import settings_in_seed
 from model_check.world.harness import FIRST_DATE, Harness
-from model_check.world.judges.notes import RunSchedule
+from model_check.world.judges.notes import RunSchedule, RunSettings
 from model_check.world.judges.records import Checkpoint, checkpoints
 from model_check.world.judges.run import check_of
 from model_check.world.runs import HarnessRun
@@ -56,6 +57,8 @@ class SavedRun(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     disk_model: Literal[1, 2, 3] = 1
     base: str | UnsetType = UNSET
     """For a rolling upgrade, the commit or the directory on which the servers start."""
+    settings: RunSettings | None = None
+    """By default, the seed chooses them."""
     end: Annotated[int, Meta(ge=0, le=_LONGEST)]
     items: Sequence[dict[str, Any]]
     checkpoints: Sequence[Checkpoint] = ()
@@ -63,7 +66,8 @@ class SavedRun(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     @property
     def schedule(self) -> RunSchedule:
         """The faults and commands."""
-        return RunSchedule(self.end, tuple(self.items))
+        settings = self.settings or settings_in_seed(self.seed)
+        return RunSchedule(self.end, tuple(self.items), settings=settings)
 
     def harness_from(self, harness: Harness) -> Harness:
         """Return ``harness`` with the settings under which the run was saved."""
@@ -133,6 +137,7 @@ def saved_text(group: SimilarViolations, harness: Harness) -> str:
         date=harness.date,
         disk_model=harness.disk_model,
         base=harness.base_revision if harness.upgrades(run.seed) else UNSET,
+        settings=run.world.schedule.settings,
         end=run.world.schedule.end,
         items=run.world.schedule.items,
         checkpoints=checkpoints(run.world.records, [*times, finding.time]),

@@ -260,7 +260,7 @@ class _Shortener:
         variants = [exact] if gap is None else []
         if loose:
             variants.append(loose)
-        schedules = (RunSchedule(schedule.end - shift, items) for items in variants)
+        schedules = (schedule._replace(end=schedule.end - shift, items=items) for items in variants)
         return first_success(self._attempts.example_with(it, group) for it in schedules)
 
     def _with_crashes(
@@ -304,7 +304,7 @@ def _prefixes(group: SimilarViolations) -> list[RunSchedule]:
     times = sorted({last_item, violation, *(it["at"] for it in schedule.faults)})
     ends = (time + MILLISECOND for time in times if time <= violation)
     return [
-        RunSchedule(end, tuple(it for it in schedule.items if it["at"] < end))
+        schedule._replace(end=end, items=tuple(it for it in schedule.items if it["at"] < end))
         for end in ends
         if end < schedule.end
     ]

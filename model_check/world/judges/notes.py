@@ -12,10 +12,10 @@ leader, and not a fixed server and time.
 """
 
 from collections.abc import Iterable, Iterator
-from typing import Any, Literal, NamedTuple
+from typing import Annotated, Any, Literal, NamedTuple
 
 import msgspec
-from msgspec import UNSET, Struct, UnsetType
+from msgspec import UNSET, Meta, Struct, UnsetType
 
 from model_check.building.errors import TargetError
 from model_check.support.advice import Advice
@@ -78,6 +78,29 @@ class Refusal(Struct, frozen=True, kw_only=True):
         return kit.with_advice(self.problem, self.advice) + self.details
 
 
+class RunSettings(Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=True):
+    """What holds for a whole run."""
+
+    servers: Annotated[int, Meta(ge=1, le=15)]
+    """The number of first members, unless the project or the adapter fixes that."""
+    snapshot_threshold: Annotated[int, Meta(ge=1, le=1 << 30)]
+    hard_disks: bool = False
+    """Whether a sync outlasts a round trip, and a power loss takes all that is not synced."""
+    seeks_leaks: bool = False
+    """Whether the run goes on for minutes if a server has many sockets."""
+
+
+class RunSizes(Struct, frozen=True):
+    """The greatest sizes in one run, or in any of several."""
+
+    writes: int = 0
+    missed: int = 0
+    """The number of writes in a row during which a member was down or cut off."""
+    backlog: int = 0
+    """The number of clients that have waited at one server at once."""
+    command_bytes: int = 0
+
+
 class WorldNote(Note, kw_only=True):
     """The cluster, and the functions that the adapter ``has``."""
 
@@ -89,7 +112,12 @@ class WorldNote(Note, kw_only=True):
     """The faults, commands and situations of the kit's list that this run has not reached."""
     lacks: list[Omission] | None = None
     """The parts of the adapter without which there is no pass."""
-    scenes: int = 0
+    scenes: dict[str, list[int]] = {}
+    """The ways that the Raft can play, by the name of their scene."""
+    goals: list[str] = []
+    """The names of the scenes whose goals this run shows."""
+    settings: RunSettings | None = None
+    sizes: RunSizes = RunSizes()
     ignores_messages: bool = False
     doubts_states: bool = False
     """Whether a sample may mix older and newer values, as the status page of a program may."""
@@ -340,6 +368,8 @@ class RunSchedule(NamedTuple):
     items: tuple[dict[str, Any], ...]
     patience: int = 0
     """Unless 0, the election timeouts that each step of the recovery gets."""
+    settings: RunSettings | None = None
+    """None leaves them to the seed."""
 
     @property
     def faults(self) -> list[dict[str, Any]]:

@@ -52,6 +52,7 @@ from model_check.world.judges.notes import (
     Note,
     Omission,
     RunSchedule,
+    RunSizes,
     SetUpNote,
     StallNote,
     WorldNote,
@@ -113,7 +114,11 @@ class WorldRun:
     """The optional functions that the adapter has."""
     left_out: Sequence[Omission] = ()
     lacks: Sequence[Omission] = ()
-    scenes: int = 0
+    scenes: Mapping[str, Sequence[int]] = field(default_factory=dict)
+    """The ways that the Raft can play, by the name of their scene."""
+    goals: Sequence[str] = ()
+    """The names of the scenes whose goals the run shows."""
+    sizes: RunSizes = field(default_factory=RunSizes)
     disk_faults: frozenset[str] = frozenset()
     """The names of the faults that the adapter has switched on."""
     limits: Mapping[str, tuple[int, int]] = field(default_factory=dict)
@@ -275,6 +280,8 @@ class _Judges:
             left_out=world.left_out or (),
             lacks=world.lacks or (),
             scenes=world.scenes,
+            goals=world.goals,
+            sizes=world.sizes,
             disk_faults=frozenset(world.disk_faults or ()),
             limits=world.limits,
             warnings=world.warnings | self._messages.warnings | declined.warnings(),
@@ -288,7 +295,7 @@ class _Judges:
             servers=len(world.servers),
             spares=len(world.spares or ()),
             cost=_COST_OF_LIMIT if declined.prevents_pass else _cost(world, self._notes),
-            schedule=_schedule(ended) if is_detailed else None,
+            schedule=_schedule(ended, world) if is_detailed else None,
             aims=[*notes_of(AimNote, self._notes)] if is_detailed else (),
             losses=[*notes_of(LossNote, self._notes)],
             events=_events(ended, self._notes, self._states, self._messages) if is_detailed else (),
@@ -401,7 +408,7 @@ class _Judges:
             or int("state machines" in self._checks()),
             "acknowledged writes": len(self._acknowledged),
             "reads": self._reads,
-            "faults": len(_schedule(self._ended).faults),
+            "faults": len(_schedule(self._ended, self._world).faults),
             "restarts": sum(it.event == "start" and it.life > 1 for it in lives),
             "runs with snapshots": int(self._shows_snapshot()),
         }
@@ -430,7 +437,7 @@ def _decoded(text: str) -> Any:
     return msgspec.json.decode(text)
 
 
-def _schedule(ended: EndedRun) -> RunSchedule:
+def _schedule(ended: EndedRun, world: WorldNote) -> RunSchedule:
     """Return the noted schedule. If a failure has ended the run early, its faults end there."""
     noted: list[Mapping[str, Any]] = [*map(_decoded, ended.notes.get("item", ()))]
     items = tuple(
@@ -440,7 +447,7 @@ def _schedule(ended: EndedRun) -> RunSchedule:
     ends = [_decoded(text)["at"] for text in ended.notes.get("faults_end", ())]
     # One millisecond after the failure. ``t`` is in milliseconds, and a schedule in nanoseconds.
     ends += (int(_decoded(text)["t"] * 1e6) + 1_000_000 for text in ended.notes.get("failure", ()))
-    return RunSchedule(ends[0] if ends else 0, items)
+    return RunSchedule(ends[0] if ends else 0, items, settings=world.settings)
 
 
 def _events(

@@ -93,8 +93,11 @@ def numbering(notes: Sequence[Note]) -> tuple[int, int]:
     is then 0, although the log is empty.
     """
     commit = None
+    samples = [*notes_of(StateNote, notes)]
+    # Even in its first life, a server may get its first entries after a snapshot.
+    lowest = min((max(it.log.first, 1) for it in samples if it.log), default=1)
     # All servers may crash before the first entry. A later life may load a compacted log.
-    for note in sorted(notes_of(StateNote, notes), key=lambda it: it.life > 1):
+    for note in sorted(samples, key=lambda it: it.life > 1):
         if commit is None and note.commit is not UNSET:
             commit = note.commit
         if note.log and note.log.add:
@@ -102,5 +105,5 @@ def numbering(notes: Sequence[Note]) -> tuple[int, int]:
             (term, value) = note.log.add[0]
             # The log began empty if its first entry is a real one, and no sentinel.
             is_empty = note.log.start == origin and (term > 0 or bool(value))
-            return min(origin, 1) if note.life > 1 else origin, is_empty * (origin == commit == 0)
+            return min(origin, 1 if note.life > 1 else lowest), is_empty * (origin == commit == 0)
     return 1, 0

@@ -10,8 +10,10 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 
+from msgspec.structs import astuple
+
 from model_check.support.advice import Advice
-from model_check.world.judges.notes import LeftOut, Omission
+from model_check.world.judges.notes import LeftOut, Omission, RunSizes
 from model_check.world.judges.records import Difference
 from model_check.world.judges.run import WorldRun
 from model_check.world.kits import GO_KIT, USE_SNAPSHOT_THRESHOLD, Kit
@@ -37,6 +39,9 @@ class CheckScope:
     runs: int = 0
     checks: Counter[str] = field(default_factory=Counter)
     """The number of runs to which each check has applied."""
+    goals: Counter[str] = field(default_factory=Counter)
+    """The number of runs that show the goal of each scene."""
+    sizes: RunSizes = field(default_factory=RunSizes)
     has: set[str] = field(default_factory=set)
     disk_faults: set[str] = field(default_factory=set)
     deviations: set[str] = field(default_factory=set)
@@ -61,6 +66,8 @@ class CheckScope:
             return
         self.runs += 1
         self.checks.update(run.checks)
+        self.goals.update(run.goals)
+        self.sizes = RunSizes(*map(max, astuple(self.sizes), astuple(run.sizes), strict=True))
         self.has |= run.has
         self.disk_faults |= run.disk_faults
         self.deviations |= run.deviations

@@ -13,6 +13,7 @@ from model_check.world.calm import calibrated
 from model_check.world.examples.saved import read_saved
 from model_check.world.replay import replay_saved
 from model_check.world.runs import RunManner, run_and_check
+from model_check.world.scenes import round_length
 from model_check.world.search import WORLD_RUNS, ThreadedSearch, search_runs, seeds_from
 from tests.support.go_world import WorldBuilder
 
@@ -86,7 +87,7 @@ def test_servers_are_added_and_removed(harness, tmp_path, monkeypatch):
 def test_the_scenes_show_only_a_change_that_never_ends(quick, monkeypatch, bug, keys):
     monkeypatch.setenv("CHANGES_MEMBERS", "1")
     scenes = calibrated(quick.harness, {}, lambda _: None).scenes
-    search = replace(quick, options={"bug": bug}, runs=scenes, scenes=scenes)
+    search = replace(quick, options={"bug": bug}, runs=round_length(scenes), scenes=scenes)
     causes = search_runs(search, Deadline(None)).causes
     assert [cause.worst.finding.signature.key for cause in causes] == keys
 

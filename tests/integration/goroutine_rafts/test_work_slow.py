@@ -6,7 +6,7 @@ import pytest
 
 from model_check.world.runner import activity
 from model_check.world.runs import RunManner, run_and_check
-from model_check.world.scenes import HASTY
+from model_check.world.scenes import HASTY, scene_seed
 from tests.integration.goroutine_rafts.test_stalls_slow import EDITS
 from tests.support.edits import TextEdit
 from tests.support.go_world import WorldBuilder
@@ -93,7 +93,7 @@ def test_costly_faults_end_early_and_the_run_is_judged_and_repeats(run):
 
 
 def test_a_run_that_reaches_the_limit_before_any_fault_is_inconclusive(run):
-    patient_scene = 1 << 56 | 1 << 55
+    patient_scene = scene_seed("blackout") | 1 << 55
     made = run(patient_scene, RunManner(), toil="steps")
     assert not made.findings
     assert made.inconclusive_reason.endswith("and lacks its faults")

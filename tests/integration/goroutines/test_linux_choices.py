@@ -10,13 +10,14 @@ import pytest
 from model_check.world.judges import notes
 from model_check.world.judges.notes import RunSchedule
 from model_check.world.runs import BadSchedule, RunManner, run_and_check
+from model_check.world.scenes import scene_seed
 from tests.support.edits import TextEdit
 from tests.support.go_world import WorldBuilder
 from tests.support.linux_choices import CHOICES, STEPS, expected, items_of
 
 pytestmark = pytest.mark.skipif(not shutil.which("go"), reason="needs go")
 
-ALL_CHOICES = 31 << 56
+ALL_CHOICES = scene_seed("many-lives")
 """The seed of the scene that has them."""
 EDITS = [
     TextEdit("example.go", 'filepath.Join(dir, "raft.log")', "filepath.Clean(nextSegment(dir))"),

@@ -14,6 +14,7 @@ from model_check.building.target import CommandTarget
 from model_check.cli.main import run
 from model_check.cli.options.library import LibraryOptions
 from model_check.world import search
+from model_check.world.scenes import scene_of
 from tests.support.edits import edits_in
 from tests.support.go_world import WorldBuilder
 
@@ -55,6 +56,7 @@ def unnoticed(report):
     "case",
     [
         "read",
+        "no-messages read",
         "no-messages state recovers-control-flow",
         "no-messages roles propose apply",
         "no-messages roles propose apply owns-terms",
@@ -72,7 +74,6 @@ def test_a_correct_raft_passes_with_any_glue_that_can_show_the_damage(check, cas
     ("case", "missing"),
     [
         ("no-messages roles", ["lost-entry"]),
-        ("no-messages read", ["forgotten-vote"]),
         ("no-messages read copied-state", ["forgotten-vote"]),
         ("no-messages state propose empty-read", ["stale-read"]),
     ],
@@ -132,7 +133,7 @@ def test_a_gross_bug_shows_in_a_scene_and_again_in_its_replay(check, case, rule,
     report = check(case)
     cause = report["causes"][0]
     assert (cause["violates"], cause["key"][: len(key)]) == (rule, key)
-    assert cause["seed"] >> 56 & 31
+    assert scene_of(cause["seed"])
     assert check(case, " ".join(cause["replay"][1:]))["causes"][0]["key"] == cause["key"]
 
 

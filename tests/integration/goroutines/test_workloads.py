@@ -6,7 +6,6 @@ No check here has a random run, unless its bug has no scene.
 import re
 import shutil
 from dataclasses import replace
-from itertools import repeat
 from pathlib import Path
 
 import pytest
@@ -14,12 +13,11 @@ import pytest
 from model_check.support.deadline import Deadline
 from model_check.world.calm import calibrated
 from model_check.world.runs import RunManner, run_and_check
-from model_check.world.scenes import scene_seeds
+from model_check.world.scenes import round_length, scene_seed
 from model_check.world.search import ThreadedSearch, search_runs
 from tests.support.go_world import WorldBuilder
 
 pytestmark = pytest.mark.skipif(not shutil.which("go"), reason="needs go")
-SLOW_DISK_SCENE = 18
 SEEDS = {"restore-merges delete": 1, "compares-first cas": 1}
 """With seed 0, the scene for the first bug misses it, and the second bug shows in a read."""
 STORE = Path(__file__).with_name("store")
@@ -37,7 +35,8 @@ def check(harness, tmp_path, monkeypatch):
         monkeypatch.setenv("CASE", case)
         tested, doubt, scenes = calibrated(harness, {}, lambda _: None)
         assert not doubt
-        search = ThreadedSearch(harness=tested, unusual=frozenset(), runs=scenes + random_runs)
+        runs = round_length(scenes) + random_runs
+        search = ThreadedSearch(harness=tested, unusual=frozenset(), runs=runs)
         search = replace(search, scenes=scenes, stop_at_first=True, shortens=False, keep=tmp_path)
         return search_runs(replace(search, seed=SEEDS.get(case, search.seed)), Deadline(None))
 
@@ -75,12 +74,12 @@ def test_a_bug_is_found(check, case, words):
 @pytest.mark.parametrize(
     ("scene", "glue", "bug", "words"),
     [
-        (15, "lease no-jumps", "ticks", "is newer and was confirmed before"),
-        (25, "no-messages", "half-suffices", "both lead|committed"),
-        (25, "members", "keeps-configuration", "server 5 has not caught up"),
-        (26, "", "stale-cache", "where server . has applied"),
-        (27, "", "revives-entries", "although its snapshot covers an entry of term"),
-        (28, "", "message-limit", "has not caught up; the largest command"),
+        (("deposed-leader", 3), "lease no-jumps", "ticks", "is newer and was confirmed before"),
+        (("even-split", 0), "no-messages", "half-suffices", "both lead|committed"),
+        (("overwrite", 5), "members", "keeps-configuration", "server 5 has not caught up"),
+        (("overwrite", 3), "", "stale-cache", "where server . has applied"),
+        (("overwrite", 4), "", "revives-entries", "although its snapshot covers an entry of term"),
+        (("catch-up", 3), "", "message-limit", "has not caught up; the largest command"),
     ],
 )
 def test_a_scene_tells_a_bug_from_its_correction(
@@ -88,7 +87,7 @@ def test_a_scene_tells_a_bug_from_its_correction(
 ):
     def summaries(case):
         monkeypatch.setenv("CASE", case)
-        run = run_and_check(harness, scene_seeds(scene, repeat(0))[-1], tmp_path, frozenset())
+        run = run_and_check(harness, scene_seed(*scene), tmp_path, frozenset())
         assert not run.inconclusive_reason
         return [finding.summary for finding in run.findings]
 
@@ -112,7 +111,7 @@ def test_an_odd_but_correct_store_passes(check, case):
 
 def test_a_raft_may_refuse_an_even_size(harness, tmp_path, monkeypatch):
     monkeypatch.setenv("CASE", "odd-size")
-    run = run_and_check(harness, scene_seeds(25, repeat(0))[-1], tmp_path, frozenset())
+    run = run_and_check(harness, scene_seed("even-split"), tmp_path, frozenset())
     assert (run.findings, run.inconclusive_reason) == ([], "")
     assert "must be odd" in run.world.warnings["size"]
 
@@ -153,7 +152,7 @@ def test_the_scene_of_a_slow_disk_fails_a_leader_that_waits_for_all(
     harness, tmp_path, monkeypatch, case
 ):
     monkeypatch.setenv("CASE", case)
-    seed = scene_seeds(SLOW_DISK_SCENE, repeat(0))[-1]
+    seed = scene_seed("minority", 7)
     run = run_and_check(harness, seed, tmp_path, frozenset(), manner=RunManner(is_detailed=True))
     assert [it["kind"] for it in run.world.schedule.faults] == ["slow-disk"]
     assert [it.signature.key for it in run.findings] == ["majority-no-commit"] * bool(case)

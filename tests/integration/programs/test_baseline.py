@@ -2,7 +2,6 @@
 
 import platform
 import shutil
-from itertools import repeat
 from pathlib import Path
 
 import pytest
@@ -15,7 +14,7 @@ from model_check.findings.signature import Signature
 from model_check.world.accepted_losses import without_accepted_losses
 from model_check.world.harness import Harness
 from model_check.world.runs import run_and_check
-from model_check.world.scenes import scene_seeds
+from model_check.world.scenes import scene_seed
 
 pytestmark = pytest.mark.skipif(
     not shutil.which("go") or platform.machine() != "x86_64", reason="needs go on x86-64"
@@ -32,7 +31,7 @@ def test_an_entry_accepts_only_what_the_loss_of_its_files_explains(tmp_path, mon
     build_project(project := find_project(tmp_path), print)
     harness = Harness(project.command, is_world=True, is_program=True)
     (work := tmp_path / "runs").mkdir()
-    (blackout,) = scene_seeds(1, repeat(0))
+    blackout = scene_seed("blackout")
     made = run_and_check(harness, blackout, work, LOST)
     (journal,) = {loss.form for loss in made.world.losses}
 

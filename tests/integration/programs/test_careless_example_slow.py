@@ -4,12 +4,13 @@ import pytest
 
 from model_check.world.judges.notes import CHOICES
 from model_check.world.runs import RunManner, run_and_check
+from model_check.world.scenes import scene_seed
 from tests.support.linux_programs import example_harness
 
 pytestmark = pytest.mark.slow("programs")
 
 
-ALL_CHOICES = 31 << 56
+ALL_CHOICES = scene_seed("many-lives")
 """The seed of the scene that has them."""
 SEGMENTS = """names = {order}(os.listdir(DIR))
 earlier = [it for name in names for it in open(f"{{DIR}}/{{name}}", "rb").read().split(b"\\n")[:-1]]

@@ -1,17 +1,16 @@
 """Correct servers that rely on details of Linux are not reported."""
 
-from itertools import repeat
-
 import pytest
 
 from model_check.findings.stall import PROGRESS
 from model_check.world.runs import run_and_check
-from model_check.world.scenes import scene_seeds
+from model_check.world.scenes import scene_seed
 from tests.support.linux_programs import example_harness, needs_supervisor
 
 pytestmark = needs_supervisor
 
-BLACKOUT, *_, DEAD_CONNECTIONS = scene_seeds(19, repeat(0))
+BLACKOUT = scene_seed("blackout")
+DEAD_CONNECTIONS = scene_seed("dead-connections")
 SCENES = {
     "locks-twice": BLACKOUT,
     "stops-a-timer": BLACKOUT,

@@ -1,19 +1,18 @@
 """What is not modelled fails as if Linux lacked it, and no verdict hides that."""
 
 import errno
-from itertools import repeat
 
 import pytest
 
 from model_check.cli.main import run
 from model_check.world.runs import RefusedSettings, run_and_check
-from model_check.world.scenes import scene_seeds
+from model_check.world.scenes import scene_seed
 from tests.support.answers import flat
 from tests.support.linux_programs import example_harness, needs_supervisor, python
 
 pytestmark = needs_supervisor
 
-(BLACKOUT,) = scene_seeds(1, repeat(0))
+BLACKOUT = scene_seed("blackout")
 START = "journal.seek(0)"
 WITHOUT_SYNC = "example.py", "os.fsync(journal.fileno())", ""
 INOTIFY, IO_URING = "inotify_init1(0)", "syscall(425, 0, 0)"

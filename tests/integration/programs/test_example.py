@@ -2,7 +2,6 @@
 
 import platform
 import shutil
-from itertools import repeat
 from pathlib import Path
 
 import pytest
@@ -13,14 +12,14 @@ from model_check.cli.main import run
 from model_check.world.harness import Harness
 from model_check.world.judges.effects import LOST_WRITE
 from model_check.world.runs import RunManner, run_and_check
-from model_check.world.scenes import scene_seeds
+from model_check.world.scenes import scene_seed
 
 pytestmark = pytest.mark.skipif(
     not shutil.which("go") or platform.machine() != "x86_64", reason="needs go on x86-64"
 )
 
-BLACKOUT, LEASE, LONG_BLACKOUT = 1, 14, 30
-"""The numbers of some scenes."""
+BLACKOUT = scene_seed("blackout")
+LONG_BLACKOUT = scene_seed("blackout", 2)
 FAILING_WRITE = """def write(self, key, value):
         if value.startswith("v0002"):
             __import__("json").loads(None)"""
@@ -54,8 +53,7 @@ def test_without_its_sync_the_example_loses_an_acknowledged_write(tmp_path, sync
     build_project(project := find_project(tmp_path), print)
     harness = Harness(project.command, is_world=True, is_program=True)
     (work := tmp_path / "runs").mkdir()
-    *_, blackout = scene_seeds(scene, repeat(0))
-    findings = run_and_check(harness, blackout, work, frozenset()).findings
+    findings = run_and_check(harness, scene, work, frozenset()).findings
     assert LOST_WRITE in {it.signature.key for it in findings}
 
 
@@ -67,12 +65,12 @@ def test_a_scene_aims_at_the_leader_although_a_follower_shows_a_commit_first(tmp
     build_project(project := find_project(tmp_path), print)
     harness = Harness(project.command, is_world=True, is_program=True)
     (work := tmp_path / "runs").mkdir()
-    *_, lease = scene_seeds(LEASE, range(LEASE))
+    lease = scene_seed("minority", 3)
     made = run_and_check(harness, lease, work, frozenset(), {}, RunManner(is_detailed=True))
     events = sorted(made.world.events)
-    cut = next(it for it in events if it.text.startswith("a partition cuts off"))
+    cut = next(it for it in events if it.text.startswith("a lasting partition"))
     *_, leader = (it.leader for it in events if it.leader and it.time < cut.time)
-    assert cut.text.startswith(f"a partition cuts off server {leader} ")
+    assert cut.text.startswith(f"a lasting partition cuts off server {leader}")
 
 
 def test_a_wrong_port_is_no_finding_and_shows_the_output(capsys):

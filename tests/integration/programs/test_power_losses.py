@@ -5,14 +5,17 @@ import re
 
 import pytest
 
-from model_check.world.judges.notes import RunSchedule
+from model_check.world.judges.notes import RunSchedule, RunSettings
 from model_check.world.runs import RunManner, run_and_check
 from tests.support.linux_programs import python
 
 SECOND = 10**9
-POWER_LOSS = RunSchedule(2 * SECOND, ({"at": SECOND, "kind": "power", "servers": [1]},))
-FIRST_BLACKOUT = 1 << 56
-"""A seed in whose run a power loss takes all unsynced data."""
+POWER_LOSS = RunSchedule(
+    2 * SECOND,
+    ({"at": SECOND, "kind": "power", "servers": [1]},),
+    settings=RunSettings(3, 5, hard_disks=True),
+)
+"""A schedule whose power loss takes all unsynced data."""
 PROGRAM = """
 import ctypes, mmap, os, struct, sys
 if os.path.exists("/tmp/file"):
@@ -58,7 +61,7 @@ WAYS = {
 def test_a_power_loss_takes_what_is_not_synced(harness, tmp_path, way):
     options = {"command": json.dumps(python(f"{PROGRAM}{way}; print('kept running')"))}
     manner = RunManner(POWER_LOSS, is_detailed=True)
-    run = run_and_check(harness, FIRST_BLACKOUT, tmp_path, frozenset(), options, manner)
+    run = run_and_check(harness, 0, tmp_path, frozenset(), options, manner)
     assert re.findall(r"kept (\w+)", run.files["harness"].read_text()) == ["running", WAYS[way]]
 
 
@@ -66,7 +69,7 @@ def test_a_power_loss_takes_synced_files_in_memory(harness, tmp_path):
     program = PROGRAM.replace("/tmp/", "/dev/shm/")  # noqa: S108 - both are simulated
     options = {"command": json.dumps(python(f"{program}os.sync(); print('kept running')"))}
     manner = RunManner(POWER_LOSS, is_detailed=True)
-    run = run_and_check(harness, FIRST_BLACKOUT, tmp_path, frozenset(), options, manner)
+    run = run_and_check(harness, 0, tmp_path, frozenset(), options, manner)
     assert re.findall(r"kept (\w+)", run.files["harness"].read_text()) == ["running", "running"]
 
 
@@ -98,5 +101,5 @@ time.sleep(10)
 def test_sqlite_keeps_what_its_settings_promise(harness, tmp_path, journal_mode, synchronous, kept):
     options = {"command": json.dumps(python(SQLITE.format(journal_mode, synchronous)))}
     manner = RunManner(POWER_LOSS, is_detailed=True)
-    run = run_and_check(harness, FIRST_BLACKOUT, tmp_path, frozenset(), options, manner)
+    run = run_and_check(harness, 0, tmp_path, frozenset(), options, manner)
     assert re.findall(r"kept (\w+)", run.files["harness"].read_text()) == ["running", kept]

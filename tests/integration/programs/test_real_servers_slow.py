@@ -2,7 +2,6 @@
 
 import re
 import shutil
-from itertools import repeat
 from pathlib import Path
 from typing import NamedTuple
 
@@ -10,7 +9,7 @@ import pytest
 
 from model_check.cli.main import run
 from model_check.world.runs import RunManner, run_and_check
-from model_check.world.scenes import scene_seeds
+from model_check.world.scenes import scene_seed
 from tests.support.answers import flat
 from tests.support.linux_programs import program_harness, runs_of
 
@@ -18,7 +17,6 @@ pytestmark = pytest.mark.slow("programs")
 
 
 HERE = Path(__file__).parent
-LEASE_SCENE = 14
 
 
 class Server(NamedTuple):
@@ -82,7 +80,7 @@ def test_etcd_passes_with_members_that_are_added_one_by_one(tmp_path, monkeypatc
 def test_ratis_reads_at_a_deposed_leader_that_has_confirmed_its_commit_index_before(tmp_path):
     """A true bug of 3.1.3: ``ReadIndexHeartbeats`` sends none for an index that it has seen."""
     harness = built("ratis", SERVERS["ratis"], tmp_path)
-    seeds = (scene_seeds(LEASE_SCENE, repeat(timing))[-1] for timing in range(10))
+    seeds = (scene_seed("deposed-leader", 1, timing) for timing in range(10))
     runs = (run_and_check(harness, seed, tmp_path, frozenset()) for seed in seeds)
     assert "LinearizableReads" in (it.rule for made in runs for it in made.findings)
 

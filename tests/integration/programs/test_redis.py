@@ -1,14 +1,13 @@
 """Debian's Redis runs unchanged, with its timers, threads and the children that rewrite its log."""
 
 import shutil
-from itertools import repeat
 from pathlib import Path
 
 import pytest
 
 from model_check.world.judges.effects import LOST_WRITE
 from model_check.world.runs import RunManner, run_and_check
-from model_check.world.scenes import scene_seeds
+from model_check.world.scenes import scene_seed
 from tests.support.linux_programs import needs_supervisor, program_harness
 
 pytestmark = [
@@ -16,7 +15,7 @@ pytestmark = [
     pytest.mark.skipif(not shutil.which("redis-server"), reason="needs redis-server"),
 ]
 
-(BLACKOUT,) = scene_seeds(1, repeat(0))
+BLACKOUT = scene_seed("blackout")
 
 
 @pytest.fixture(scope="module")

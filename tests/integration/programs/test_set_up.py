@@ -1,7 +1,6 @@
 """The adapter's step that sets up a cluster, in each kind of run."""
 
 from dataclasses import replace
-from itertools import repeat
 
 import pytest
 
@@ -13,13 +12,13 @@ from model_check.world.judges.notes import RunSchedule
 from model_check.world.judges.run import judge_run
 from model_check.world.runner.process import RunSpec
 from model_check.world.runs import RunManner, run_and_check, start_run
-from model_check.world.scenes import scene_seeds
+from model_check.world.scenes import scene_seed
 from tests.support.answers import flat
 from tests.support.linux_programs import example_harness, needs_supervisor
 
 pytestmark = needs_supervisor
 
-(BLACKOUT,) = scene_seeds(1, repeat(0))
+BLACKOUT = scene_seed("blackout")
 SET_UP = "the adapter has set up the cluster"
 
 

@@ -1,18 +1,18 @@
 """Clusters of one or two servers, and a role that is only a bool."""
 
 from dataclasses import replace
-from itertools import repeat
 
 import pytest
 
 from model_check.world.judges.effects import LOST_WRITE
 from model_check.world.runs import run_and_check
-from model_check.world.scenes import scene_seeds
+from model_check.world.scenes import scene_seed
 from tests.support.linux_programs import example_harness, needs_supervisor
 
 pytestmark = needs_supervisor
 
-BLACKOUT, *_, EVEN_SPLIT = scene_seeds(25, repeat(0))
+BLACKOUT = scene_seed("blackout")
+EVEN_SPLIT = scene_seed("even-split")
 WRAPPED = 'State(type("Int64", (int,), {})(term), role == "leader", int(commit))'
 
 

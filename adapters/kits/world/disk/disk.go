@@ -97,6 +97,8 @@ type control struct {
 type Disk struct {
 	// OnChange is called for each change while the disk is watched, and always for Paused. It must not block.
 	OnChange func(Change)
+	// OnStore is called for each change of the stored state, watched or not. It must not block.
+	OnStore func()
 	// OnFailure is called for the first error of each fault in a life. It must not block.
 	OnFailure func(Failure)
 	// LosesAll makes a power loss take all unsynced data, and not a random part.
@@ -108,6 +110,8 @@ type Disk struct {
 	stores, asks bool
 	isWatched    bool
 	faults       int // so far
+	// written tells for each file that has been written whether it holds state.
+	written map[string]bool
 	// hasDropped is set if a sync has failed in this life.
 	hasDropped bool
 	inherits   bool
@@ -126,7 +130,7 @@ func New(name string) (*Disk, error) {
 	for _, dir := range []string{filesDir + Dir, filesDir + temporaryDir, filesDir + homeDir, syncedDir} {
 		err = errors.Join(err, os.MkdirAll(filepath.Join(root, dir), 0o700))
 	}
-	return &Disk{name: name, root: root, control: control{WorkingDir: workingDir}}, err
+	return &Disk{name: name, root: root, control: control{WorkingDir: workingDir}, written: map[string]bool{}}, err
 }
 
 // Remove deletes the disk.
@@ -208,10 +212,19 @@ func (d *Disk) receive(data []byte) {
 		OnCall(d.name, data[1:])
 	case data[0] == failedMark:
 		d.receiveFailure(data[1:])
-	case (d.isWatched || Kind(data[0]) == Paused) && d.OnChange != nil:
-		// The bytes are the kind, IsTearable, four of Site, and then the file's path; see
-		// Change.encoded.
-		d.OnChange(Change{Kind(data[0]), d.shortened(string(data[6:])), data[1] != 0, binary.NativeEndian.Uint32(data[2:])})
+	default:
+		d.receiveChange(data)
+	}
+}
+
+// receiveChange takes the kind, IsTearable, four bytes of Site, and then the file's path; see Change.encoded.
+func (d *Disk) receiveChange(data []byte) {
+	kind, path := Kind(data[0]), string(data[6:])
+	if (d.isWatched || kind == Paused) && d.OnChange != nil {
+		d.OnChange(Change{kind, d.shortened(path), data[1] != 0, binary.NativeEndian.Uint32(data[2:])})
+	}
+	if d.OnStore != nil && d.changesState(kind, path) {
+		d.OnStore()
 	}
 }
 

@@ -32,6 +32,8 @@ type Config struct {
 	Input func(server int, data []byte)
 	// Blocked reports whether a partition stops the packets in one direction.
 	Blocked func(from, to int) bool
+	// Holds reports whether the datagrams that Blocked stops arrive later, and are not lost.
+	Holds func(from, to int) bool
 	// Delay draws a packet's travel time from its connection's own stream.
 	Delay func(p Packet, r *rand.Rand) time.Duration
 	// Tap, if not nil, reads the traffic between different servers.
@@ -79,6 +81,8 @@ type Network struct {
 	pruneAt      int
 	dialled      map[address]bool // whether it was ever reached
 	hasRedialled bool
+	// held has the datagrams that wait for a change. Each is sent on by its function.
+	held []func()
 }
 
 // A host is the machine of one server.
@@ -150,6 +154,11 @@ func (n *Network) Changed() {
 		e.resume()
 		e.watch()
 	})
+	held := n.held
+	n.held = nil
+	for _, sendOn := range held {
+		n.After(localDelay, sendOn)
+	}
 }
 
 // Reset resets the connections between two servers, as a firewall may, and returns their number.
@@ -296,15 +305,19 @@ func (n *Network) sendDatagram(from *host, f frame) {
 		copies = 2 * luck
 	}
 	f.data = slices.Clone(f.data)
-	for range copies {
-		n.After(n.delay(packet, random), func() {
-			if l, ok := to.listenerFor(f.remote); ok && n.isReachable(from, to) {
-				n.dialled[f.remote] = true
-				if arrived != nil {
-					arrived(to.life)
-				}
-				n.Input(to.server, frame{kind: datagramFrame, socket: l.socket, remote: f.local, data: f.data}.encode())
+	var arrive func()
+	arrive = func() {
+		if n.Holds != nil && n.Holds(from.server, to.server) {
+			n.held = append(n.held, arrive)
+		} else if l, ok := to.listenerFor(f.remote); ok && n.isReachable(from, to) {
+			n.dialled[f.remote] = true
+			if arrived != nil {
+				arrived(to.life)
 			}
-		})
+			n.Input(to.server, frame{kind: datagramFrame, socket: l.socket, remote: f.local, data: f.data}.encode())
+		}
+	}
+	for range copies {
+		n.After(n.delay(packet, random), arrive)
 	}
 }

@@ -46,7 +46,7 @@ func (w *world) refuseWith(r refusal) {
 	}
 	// A scripted run has chosen an even size by itself, and no fault has come yet. That the cluster
 	// does not start is then no mistake of the user's.
-	if w.scene != nil && w.scene.servers == len(w.Members) && len(w.Members)%2 == 0 && !w.hasInjected {
+	if w.settings.Servers == len(w.Members) && len(w.Members)%2 == 0 && !w.hasInjected {
 		w.warn("size", "a cluster of even size is not tested: %s", r.Problem+r.Details) // a Raft may insist on an odd size
 		w.finish()
 	}

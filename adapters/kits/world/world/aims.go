@@ -40,9 +40,6 @@ type aims struct {
 	// acknowledged has the keys of the acknowledged writes, each once, the newest last.
 	acknowledged []string
 	audited      *server
-	// A scene may act at each election, and once at a commit.
-	onElection func(*server)
-	onCommit   func()
 	windows
 }
 
@@ -112,8 +109,7 @@ func (p *planner) afterElection(s *server) {
 	p.elected, p.isNewLeader = s, true
 	hadOwnEntry := p.hasOwnEntry[s]
 	delete(p.hasOwnEntry, s)
-	if p.onElection != nil {
-		p.onElection(s)
+	if p.isScripted {
 		return
 	}
 	// A read at once shows whether the new leader answers before it knows what is committed.
@@ -153,10 +149,6 @@ func (p *planner) afterCommit(s *server) {
 	}
 	p.setLeader(s)
 	p.commits++
-	// With Write, afterAcknowledgement gives the cue instead.
-	if !p.w.has[protocol.Write] {
-		p.cue()
-	}
 	chance := p.atCommit
 	if p.isNewLeader {
 		chance = max(chance, p.atElection/2)
@@ -185,27 +177,18 @@ func (p *planner) afterCommit(s *server) {
 	}
 }
 
-// cue lets a scene act on the commit of its write.
-func (p *planner) cue() {
-	if act := p.onCommit; act != nil {
-		p.onCommit = nil
-		act()
-	}
-}
-
 // afterAcknowledgement follows a write by reads at the servers that may not know of it. A new leader
 // is also asked for the last writes, before others hide their loss.
 func (p *planner) afterAcknowledgement(s *server, op *operation) {
-	p.cue()
 	p.acknowledged = slices.DeleteFunc(p.acknowledged, func(key string) bool { return key == op.Key })
-	if s != p.audited && s == p.leader {
+	if s != p.audited && s == p.leader && !p.isScripted {
 		p.audited = s
 		for _, key := range p.acknowledged[max(0, len(p.acknowledged)-auditedWrites):] {
 			p.call(s, p.timeoutsBetween(0.01, 0.02), item{Kind: protocol.Read, Key: key})
 		}
 	}
 	p.acknowledged = append(p.acknowledged, op.Key)
-	for _, other := range p.w.those(func(other *server) bool { return other != s && other.isReady() }) {
+	for _, other := range p.w.those(func(other *server) bool { return other != s && other.isReady() && !p.isScripted }) {
 		// A server that is cut off from the writer, but may still think that it leads, may answer
 		// stale.
 		mayLead := other.life.seemsLeader || other == p.deposed && other.life.role == ""

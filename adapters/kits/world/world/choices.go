@@ -62,10 +62,9 @@ func (w *world) choose() {
 
 func (w *world) drawChoices() (drawn []item) {
 	switch {
-	case w.scene != nil && w.scene.hasAllChoices:
+	case w.scene != nil && w.scene.chosenWay().hasAllChoices:
 		return []item{{Kind: directoryOrder, IsReversed: true}, {Kind: socketBuffers, Size: usualBuffer}, {Kind: shortReads}}
-	// Scripted runs have no choices, except for the one above. CALM marks a run without faults.
-	case w.scene != nil || control() != "":
+	case control() != "":
 		return nil
 	case steering.Number("CALM") != 0: // as on a developer's machine, with ext4 and loopback
 		return []item{{Kind: directoryOrder}, {Kind: socketBuffers, Size: network.LargestBuffer}}
@@ -150,20 +149,4 @@ func (w *world) orderAt(s *server) disk.Order {
 		}
 	}
 	return disk.ByName
-}
-
-// meetChoices is the scene with all choices. It lets the servers gather files over several lives, such as
-// segments and snapshots, and then send commands that overfill their buffers.
-func (p *planner) meetChoices() {
-	w := p.w
-	for round := 0; round < 2 && w.mayRestart(); round++ {
-		p.runLoad(2*w.snapshotThreshold(), w.unit)
-		for _, s := range w.servers {
-			p.stage(item{Kind: kill, Servers: ids(s), Lasts: w.unit / 10})
-		}
-		w.runFor(w.unit)
-		p.awaitCalm()
-	}
-	// A command that no send can carry may just be dropped. So the first ones overfill a buffer only together.
-	p.growCommands(append(slices.Repeat([]int{5 << 10}, 8), 200<<10)...)
 }

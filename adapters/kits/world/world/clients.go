@@ -171,6 +171,7 @@ func (w *world) call(it *item) *operation {
 		w.cutOff[it.Value] = s.id
 	}
 	s.life.operations = append(s.life.operations, op)
+	w.measure(s, it)
 	return op
 }
 

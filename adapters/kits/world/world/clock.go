@@ -32,6 +32,8 @@ type clock struct {
 	actions []action // the next one is last
 	timer   *time.Timer
 	wakeAt  time.Duration
+	// isInterrupted ends the current runFor.
+	isInterrupted bool
 }
 
 func newClock() clock { return clock{timer: time.NewTimer(time.Hour)} }
@@ -55,10 +57,18 @@ func (c *clock) setTimer(at time.Duration) {
 	c.timer.Reset(at - now())
 }
 
+// interrupt makes runFor return at this instant.
+func (c *clock) interrupt() {
+	if c.isInterrupted = true; c.wakeAt > now() {
+		c.setTimer(now())
+	}
+}
+
 // runFor lets time pass. It runs no action that is due at the end.
 func (w *world) runFor(duration time.Duration) {
 	c := &w.clock
-	for end := now() + duration; now() < end; {
+	c.isInterrupted = false
+	for end := now() + duration; now() < end && !c.isInterrupted; {
 		wakeAt := end
 		if last := len(c.actions) - 1; last >= 0 {
 			next := c.actions[last]

@@ -2,7 +2,7 @@
 // back to power. What it remembers of its first term is then false, in its caches, in its configuration
 // and on its disk, and so are the replies on their way to it. Random faults rarely line up so much.
 //
-// The planner adds faults and calls to a run by inject and stage, and shorten ends a partition early.
+// The planner adds faults and calls to a run by inject, and shorten ends a partition early.
 // A cut stops the packets from its first server to the others. w.unit is the election timeout.
 
 package main
@@ -88,89 +88,4 @@ func (p *planner) awaitElection(patience time.Duration, candidates ...*server) b
 		p.w.runFor(p.electionTime() / 10)
 	}
 	return slices.Contains(candidates, p.elected)
-}
-
-// overwrite cuts off the leader, and lets first it and then its successor append entries. It returns the
-// first leader once that has had the time to replace its entries.
-// lost and kept make the writes of the first leader and of its successor.
-func (p *planner) overwrite(lost, kept func()) *server {
-	holdNotes()
-	defer releaseNotes()
-	w, old, others := p.w, p.leader, p.followers()
-	apart := p.stage(item{Kind: partition, Servers: ids(old), Lasts: 8 * w.unit})
-	lost()
-	p.onElection = func(*server) {} // a read could get an entry, which would end the conflict
-	if p.awaitElection(4*w.unit, others...) {
-		kept()
-	}
-	p.onElection = nil
-	if w.runFor(p.electionTime()); w.allows(protocol.Resets) { // or TCP delivers the entries one by one
-		p.stage(item{Kind: reset, Servers: ids(old, p.leader)})
-	}
-	w.runFor(w.unit / 50)
-	w.shorten(apart)
-	w.runFor(3 * w.unit / 2)
-	return old
-}
-
-// overwriteLarge has more bytes on both sides of the conflict than a small cache or batch holds.
-func (p *planner) overwriteLarge() {
-	const count, size = 3, 40 << 10
-	write := func() {
-		for range count {
-			p.writeLarge(p.leader, size)
-		}
-	}
-	if p.w.mayPad() && len(p.followers()) > 1 {
-		p.overwrite(write, write)
-	}
-}
-
-// overwriteAndRestart restarts the deposed leader after each entry, until a snapshot ends its log. All
-// that it then loads beyond the snapshot is an entry that it had dropped.
-func (p *planner) overwriteAndRestart() {
-	w := p.w
-	if !w.mayRestart() || !w.mayTakeSnapshots() || len(p.followers()) < 2 {
-		return
-	}
-	write := func() { p.write(p.leader, atOnce) }
-	old := p.overwrite(func() { p.runLoad(loadClients, p.electionTime()) }, write)
-	for range w.snapshotThreshold() {
-		p.stage(item{Kind: kill, Servers: ids(old)})
-		w.runFor(w.unit / 2)
-		write()
-		w.runFor(w.unit / 2)
-	}
-}
-
-// overwriteChange overwrites a removal at a high index. The successor repeats it, and adds a server, at
-// lower indexes. Then the deposed leader alone reaches a majority, and must lead the right members.
-func (p *planner) overwriteChange() {
-	w, newcomer := p.w, p.anyOf(p.w.those(func(s *server) bool { return s.status == spare }))
-	if !p.leader.offers(protocol.Remove) || len(p.followers()) < 2 {
-		return
-	}
-	change := func(kind string, s *server) {
-		p.awaitCalm()
-		p.call(p.leader, atOnce, item{Kind: kind, Member: s.id})
-		w.runFor(w.unit)
-	}
-	leaver := p.followers()[0]
-	p.withhold(leaver, 2*p.electionTime()) // it misses an entry, and so cannot be the successor
-	p.write(p.leader, justAfter)
-	w.runFor(p.electionTime())
-	old := p.overwrite(func() {
-		p.runLoad(loadClients, p.electionTime())
-		p.stage(item{Kind: protocol.Remove, Servers: ids(p.leader), Member: leaver.id})
-	}, p.settle)
-	if change(protocol.Remove, leaver); newcomer != nil {
-		change(protocol.Add, newcomer)
-	}
-	others := without(w.those(func(s *server) bool { return s.status != spare }), old)
-	// Cut each link between two of the others.
-	for i := range len(others) - 1 {
-		p.stage(item{Kind: cut, Servers: ids(others[i:]...), IsMutual: true, Lasts: 4 * w.unit})
-	}
-	p.stage(item{Kind: partition, Servers: ids(p.leader), Lasts: 3 * w.unit / 2})
-	w.runFor(4 * w.unit)
 }

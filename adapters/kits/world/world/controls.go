@@ -12,8 +12,9 @@ import (
 
 // The values of the setting CONTROL.
 const (
-	amnesia   = "amnesia"    // all servers forget their votes and their logs
-	oldAnswer = "old-answer" // a read returns no value for a key that another read has found
+	amnesia    = "amnesia"     // all servers forget their votes and their logs
+	secondVote = "second-vote" // one voter forgets an election, and takes part in it again
+	oldAnswer  = "old-answer"  // a read returns no value for a key that another read has found
 	// These do no damage, but show how to read the adapter; see calm.py.
 	longValue = "long-value" // whether it takes a Value of longValueSize
 	retry     = "retry"      // whether it reports repeated commands that its state machine skips
@@ -61,16 +62,49 @@ func (p *planner) forgetAll() {
 // changeLeaders deposes two leaders in turn, so that several terms have a leader.
 func (p *planner) changeLeaders() {
 	for range 2 {
-		p.settle()
-		holdNotes()
-		others := p.followers()
-		split := p.stage(item{Kind: partition, Servers: ids(p.leader), Lasts: 4 * p.w.unit})
-		p.awaitElection(4*p.w.unit, others...)
-		p.w.shorten(split)
-		releaseNotes()
-		p.w.runFor(p.w.unit / 4)
+		if p.settle() && len(p.followers()) > 1 {
+			apart := p.separate(p.leader)
+			p.commitAmong(p.followers())
+			p.end(apart)
+		}
 	}
 	p.settle()
+}
+
+// forgetVote lets a voter help to elect a leader, which commits a write. It then gets its earlier files
+// back, and helps a server that has been down meanwhile to win the same term. No state has to show that:
+// the two leaders give their clients answers that fit no order.
+func (p *planner) forgetVote() {
+	w := p.w
+	if !w.mayRestart() || !w.hasFiles() || len(p.followers()) != 2 || !p.settle() {
+		p.forgetAll()
+		return
+	}
+	first, voter, rival := p.leader, p.followers()[0], p.followers()[1]
+	changeFiles := func(change func() error) {
+		if err := change(); err != nil {
+			giveUp("cannot copy the files of server %d: %v", voter.id, err)
+		}
+	}
+	for _, s := range p.members() {
+		w.stop(s, kill)
+	}
+	changeFiles(voter.disk.BackUp)
+	w.start(first)
+	w.start(voter)
+	p.untilAll(10*w.unit, []*server{first, voter}, (*server).isReady)
+	write := p.commitAmong([]*server{first, voter})
+	if p.separate(first); voter.isUp() {
+		w.stop(voter, kill)
+	}
+	changeFiles(voter.disk.RollBack)
+	w.start(voter)
+	w.start(rival)
+	p.untilAll(10*w.unit, []*server{voter, rival}, (*server).isReady)
+	if p.commitAmong([]*server{voter, rival}) != nil {
+		p.readEach([]*server{p.leader}, write)
+		p.awaitAnswers(p.leader)
+	}
 }
 
 // withOldAnswer returns the result of a read, or none in the control run for stale reads.

@@ -190,15 +190,11 @@ func (p *planner) failRecovery() {
 // and so on. A server that goes on must still have all its data.
 func (p *planner) failEachRead() {
 	const mostReads = 40
-	w, key := p.w, p.key(p.written)
-	if w.DiskFaults&protocol.ReadErrors == 0 || !w.mayRestart() || len(p.followers()) < 2 {
-		return
-	}
+	w, key := p.w, p.key(p.written-1)
 	s := p.followers()[0]
-	p.phases = 1 // readAt injects faults
 	// The writes come one by one, or the follower would lag, and the leader's snapshot would repair it.
 	passThreshold := func() {
-		for range w.snapshotThreshold() + 2 {
+		for range w.settings.SnapshotThreshold + 2 {
 			p.write(p.leader, atOnce)
 			w.runFor(p.electionTime())
 		}
@@ -214,7 +210,10 @@ func (p *planner) failEachRead() {
 		goesOn := s.isUp() && s.life.hasDiskError
 		if hasStruck = goesOn || !s.isUp() || s.lives > lives+1; goesOn {
 			passThreshold() // its next snapshot would keep the harm beyond a restart
-			p.readAt(s, []string{key})
+			p.audit(s, key)
+		}
+		if hasStruck {
+			w.reach(failedStartScene)
 		}
 	}
 }

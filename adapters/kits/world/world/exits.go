@@ -40,7 +40,7 @@ func (w *world) hasLostPeer(s *server, message string) bool {
 	// The trouble is a partition in force, a member that is down, an error of a socket or a late
 	// packet since then, or a fault that has held a server up.
 	return len(w.barriers) > 0 || len(w.those(isAway)) > 0 || max(s.life.failedAt, w.troubledAt) > max(since, 0) ||
-		slices.ContainsFunc(w.holds, func(hold period) bool { return hold.to > since })
+		slices.ContainsFunc(w.holds, func(hold period) bool { return hold.to() > since })
 }
 
 // logTime matches the date and time that package log puts before a message.

@@ -25,7 +25,7 @@ const deadConnection = "dead connection"
 
 // faults has the faults that are in force.
 type faults struct {
-	barriers []*item          // the partitions and cuts
+	barriers []*item          // the partitions, cuts and holds
 	weather  map[string]*item // by kind
 	// hasFault is set by the first fault, and hasInjected also by the first call of an operator.
 	hasFault, hasInjected bool
@@ -34,6 +34,8 @@ type faults struct {
 	aftermath time.Duration
 	// troubledAt is the last time at which a packet was held up.
 	troubledAt time.Duration
+	// latePackets has the items of that kind which have had no packet yet.
+	latePackets []*item
 }
 
 // prepareFault returns a fault in words, and the function that injects it. That is nil if the fault
@@ -45,6 +47,8 @@ func (w *world) prepareFault(it *item) (text string, inject func()) {
 		return fmt.Sprintf("a partition cuts off %s for %v", names, lasts), func() { w.block(it) }
 	case cut:
 		return fmt.Sprintf("no packet passes %s for %v", cutLinks(it), lasts), func() { w.block(it) }
+	case hold:
+		return fmt.Sprintf("the packets %s are held up for %v", cutLinks(it), lasts), func() { w.block(it) }
 	case reset:
 		if it.Servers[0] == it.Servers[1] {
 			names = serverNames(it.Servers[:1]) + " and itself"
@@ -70,6 +74,9 @@ func (w *world) prepareFault(it *item) (text string, inject func()) {
 		}
 	case lateSnapshot:
 		return fmt.Sprintf("the next snapshot for %s is %v late", names, rounded(it.Latency)), func() { w.awaitedSnapshot = it }
+	case latePacket:
+		text = fmt.Sprintf("the next packet %s is %v late", cutLinks(it), rounded(it.Latency))
+		return text, func() { w.latePackets = append(w.latePackets, it) }
 	case delays:
 		text = "some packets are late"
 	case pauses:
@@ -182,25 +189,47 @@ func (w *world) unblock(it *item) {
 	w.planner.afterReturn(it.Servers)
 }
 
-// shorten ends a partition or a cut at once, as if the item had been that short. It needs holdNotes.
-// That holds back the item's record, which gets the new length. The end comes a nanosecond from
-// now.
+// shorten ends a barrier or a freeze a nanosecond from now, as if the item had been that short. It needs
+// holdNotes. That holds back the item's record, which gets the new length.
 func (w *world) shorten(it *item) {
-	if slices.Contains(w.barriers, it) && now()+1 < it.At+it.Lasts {
-		it.Lasts = now() + 1 - it.At
-		it.Text, _ = w.prepareFault(it)
-		w.after(1, func() { w.unblock(it) })
+	isFreeze := it.Kind == freeze && !it.IsSkipped
+	if now()+1 >= it.At+it.Lasts || !isFreeze && !slices.Contains(w.barriers, it) {
+		return
+	}
+	it.Lasts = now() + 1 - it.At
+	it.Text, _ = w.prepareFault(it)
+	if !isFreeze {
+		w.after(1, w.unblockDue)
+	} else if process := w.server(it.Servers[0]).process(); process != nil {
+		process.Resume()
+		process.Suspend(1)
 	}
 }
 
-func (w *world) isBlocked(from, to int) bool {
-	return slices.ContainsFunc(w.barriers, func(it *item) bool {
-		if it.Kind == partition {
-			return slices.Contains(it.Servers, from) != slices.Contains(it.Servers, to)
+// unblockDue ends the barriers whose time is over in the order of their beginnings, as a replay does.
+func (w *world) unblockDue() {
+	for _, it := range slices.Clone(w.barriers) {
+		if it.At+it.Lasts == now() {
+			w.unblock(it)
 		}
-		return from == it.Servers[0] && slices.Contains(it.Servers[1:], to) ||
-			it.IsMutual && to == it.Servers[0] && slices.Contains(it.Servers[1:], from)
-	})
+	}
+}
+
+// blocks reports whether a barrier stops the packets from one server to another.
+func (it *item) blocks(from, to int) bool {
+	if it.Kind == partition {
+		return slices.Contains(it.Servers, from) != slices.Contains(it.Servers, to)
+	}
+	return from == it.Servers[0] && slices.Contains(it.Servers[1:], to) ||
+		it.IsMutual && to == it.Servers[0] && slices.Contains(it.Servers[1:], from)
+}
+
+func (w *world) isBlocked(from, to int) bool {
+	return slices.ContainsFunc(w.barriers, func(it *item) bool { return it.blocks(from, to) })
+}
+
+func (w *world) isHeld(from, to int) bool {
+	return slices.ContainsFunc(w.barriers, func(it *item) bool { return it.Kind == hold && it.blocks(from, to) })
 }
 
 // delay draws the travel time of a packet.
@@ -220,6 +249,10 @@ func (w *world) delay(packet network.Packet, random *rand.Rand) time.Duration {
 	// usualRoundTrip is the mean without faults. A packet that takes over twice that counts as held
 	// up.
 	travel := w.scaled(diceOf(random).TravelTime(max(w.unit, usualUnit), packet.IsVote, late, rates.LateVote)) + w.snapshotDelay
+	if index := slices.IndexFunc(w.latePackets, func(it *item) bool { return it.blocks(packet.From, packet.To) }); index >= 0 {
+		travel += w.latePackets[index].Latency
+		w.latePackets = slices.Delete(w.latePackets, index, index+1)
+	}
 	if w.snapshotDelay = 0; travel > 2*w.scaled(usualRoundTrip) {
 		w.troubledAt = max(w.troubledAt, now()+travel)
 	}
@@ -267,7 +300,8 @@ func (w *world) pauses(s *server) scheduler.Pauses {
 // endFaults ends all faults but the lasting ones.
 func (w *world) endFaults() {
 	note("faults_end", object{"at": now()})
-	w.planner, w.haveEnded, w.awaitedSnapshot = nil, true, nil
+	w.planner, w.haveEnded = nil, true
+	w.awaitedSnapshot, w.latePackets = nil, nil
 	w.heal()
 }
 
@@ -312,7 +346,7 @@ func (w *world) seeSnapshot(to *server) {
 	// Just before the snapshot arrives: if its receiver has got further meanwhile, it is outdated.
 	w.after(it.Latency-1, func() {
 		if to.life == life && (life.commit > commit || life.applications > applied) {
-			w.reach(outdatedSnapshot)
+			w.reach(lateSnapshotScene)
 		}
 	})
 }

@@ -24,8 +24,6 @@ type features struct {
 	hasDeadlines bool
 	// largest is the size of the largest command, or 0 if none is padded.
 	largest int
-	// isScripted replaces all random faults by a scene or a control.
-	isScripted bool
 	// beginsEarly lets the faults begin before the first commit.
 	beginsEarly bool
 	// isStormy replaces the phases by one that only deposes leader after leader.
@@ -40,10 +38,10 @@ type features struct {
 
 func (w *world) drawFeatures() features {
 	d := w.kindDice("features")
-	// A scene is a scripted run, and a control breaks Raft's assumptions on purpose, to test the
-	// checks. The control oldAnswer only falsifies the reads of a random run.
-	if w.scene != nil || control() != "" && control() != oldAnswer {
-		return features{keys: everyKey, isScripted: true}
+	// A control breaks Raft's assumptions on purpose, to test the checks. The control oldAnswer only
+	// falsifies the reads of a random run.
+	if control() != "" && control() != oldAnswer {
+		return features{keys: everyKey}
 	}
 	// A run without faults has only clients.
 	if steering.Number("CALM") != 0 {
@@ -52,7 +50,7 @@ func (w *world) drawFeatures() features {
 	mayRestart := w.allows(protocol.Restarts)
 	return features{
 		phases:         int(d.Pick(2, 2, 3)),
-		keys:           int(d.Pick(2, 4, 8, everyKey)),
+		keys:           ifElse(w.scene != nil, everyKey, int(d.Pick(2, 4, 8, everyKey))),
 		hasKills:       d.Chance(0.55) && mayRestart,
 		hasPowerLosses: d.Chance(0.45) && mayRestart && w.allows(protocol.PowerLosses),
 		hasResets:      d.Chance(0.5) && w.allows(protocol.Resets),

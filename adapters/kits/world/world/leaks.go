@@ -25,7 +25,7 @@ func (r *recovery) awaitSteadySockets() bool {
 	sockets := func(s *server) int { return r.network.Dialled(s.id) }
 	s := slices.MaxFunc(r.servers, func(a, b *server) int { return sockets(a) - sockets(b) })
 	// Only one scripted run (scene) looks for leaks. It watches the server with the most sockets.
-	if r.scene == nil || !r.scene.seeksLeaks || sockets(s) <= fewSockets {
+	if !r.settings.SeeksLeaks || sockets(s) <= fewSockets {
 		return true
 	}
 	var counts [2]int

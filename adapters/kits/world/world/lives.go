@@ -56,6 +56,8 @@ type server struct {
 	// emptyFile is its newest file, until that is written, renamed or removed.
 	emptyFile string
 	createdAt time.Duration
+	// missed counts the writes since it has last been within reach.
+	missed int
 	health
 }
 
@@ -90,6 +92,7 @@ func (w *world) newServer(id int, status status) *server {
 	}
 	s := &server{id: id, disk: d, status: status}
 	d.OnChange = func(change disk.Change) { w.seeFileChange(s, change) }
+	d.OnStore = func() { w.planner.seeStore(s) }
 	d.OnFailure = func(failure disk.Failure) { w.failed(s, failure) }
 	return s
 }
@@ -119,7 +122,12 @@ func ids(servers ...*server) (result []int) {
 
 // storesState reports whether the servers are meant to survive a restart.
 func (w *world) storesState() bool {
-	return w.ForceRestarts || slices.ContainsFunc(w.servers, func(s *server) bool { return s.disk.Stores() })
+	return w.ForceRestarts || w.hasFiles()
+}
+
+// hasFiles reports whether some server has stored state in a file.
+func (w *world) hasFiles() bool {
+	return slices.ContainsFunc(w.servers, func(s *server) bool { return s.disk.Stores() })
 }
 
 // ignoredVariable matches raft-ref's variables, which differ between runs of one seed, and those by
@@ -133,7 +141,7 @@ func environment() []string {
 
 // launch starts a process of the adapter, which first reads the setup.
 func (w *world) launch(options link.Options, setup protocol.Setup) *link.Process {
-	setup.Options, setup.SnapshotThreshold = w.options, w.snapshotThreshold()
+	setup.Options, setup.SnapshotThreshold = w.options, w.settings.SnapshotThreshold
 	options.Start[link.Server] = []byte(asJSON(setup))
 	options.Receive[link.Messages] = w.recorder.Describe
 	process, err := link.Start(options)
@@ -217,7 +225,7 @@ func (w *world) start(s *server) {
 	options.Answer[link.Network] = func(data []byte) []byte { return w.network.Answer(s.id, data) }
 	// This is the usual time of a sync. w.unit is the election timeout.
 	sync := min(w.unit/300, time.Millisecond)
-	if w.scene != nil && w.scene.hasHardDisks {
+	if w.settings.HasHardDisks {
 		sync, s.disk.LosesAll = 15*sync, true
 	}
 	s.disk.Connect(&options, disk.Settings{

@@ -6,6 +6,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -48,8 +49,9 @@ func (w *world) prepareLoad(it *item) (text string, begin func()) {
 		return text, nil
 	}
 	return text, func() {
-		w.loading = &loading{item: it, life: s.life, kind: kind, clients: loadClients}
-		for client := range loadClients {
+		clients := cmp.Or(it.Clients, loadClients)
+		w.loading = &loading{item: it, life: s.life, kind: kind, clients: clients}
+		for client := range clients {
 			w.loadNext(w.loading, fmt.Sprint("k", client))
 		}
 	}
@@ -101,18 +103,6 @@ func (w *world) drawLoad() int {
 	return int(d.Pick(130, 130, 280, 550))
 }
 
-// neverCompacts is a snapshot threshold that no run reaches.
-const neverCompacts = 100_000
-
-// snapshotThreshold returns the result of Server.SnapshotThreshold. With a low one, followers catch up by
-// snapshots, which hides the bugs of catching up by entries. Saved runs rely on this draw.
-func (w *world) snapshotThreshold() int {
-	if w.scene != nil {
-		return w.scene.threshold
-	}
-	return int(w.kindDice("threshold").Pick(2, 5, 5, 12, 40, neverCompacts))
-}
-
 // lengthenLog writes a long log, which a follower mostly misses. The faults of the next phase meet
 // that follower as it catches up.
 func (p *planner) lengthenLog(count int) {
@@ -138,11 +128,16 @@ func (p *planner) lengthenLog(count int) {
 	w.runFor(end - w.unit/20 - now())
 }
 
-// runLoad injects a load at the leader, waits for its end, and reports whether it has made all its calls.
+// beginLoad injects a load at the leader.
+func (p *planner) beginLoad(it item) *item {
+	it.Kind, it.Servers, it.First, it.Unique = load, ids(p.leader), firstLoaded+p.loaded, uniqueValues
+	p.loaded += it.Count
+	return p.inject(atOnce, it)
+}
+
+// runLoad is beginLoad, but waits for the end. It reports whether the load has made all its calls.
 func (p *planner) runLoad(count int, lasts time.Duration) bool {
-	w, first := p.w, firstLoaded+p.loaded
-	p.loaded += count
-	it := p.inject(atOnce, item{Kind: load, Servers: ids(p.leader), First: first, Count: count, Unique: uniqueValues, Lasts: lasts})
+	w, it := p.w, p.beginLoad(item{Count: count, Lasts: lasts})
 	// The item is due in a nanosecond, so it has begun after two.
 	for w.runFor(2); now() < it.At+lasts && !it.IsSkipped && w.loading.clients > 0; steering.Flush() {
 		w.runFor(w.scaled(time.Millisecond))

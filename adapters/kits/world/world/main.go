@@ -10,7 +10,8 @@
 //
 // The settings come from variables that begin with RAFT_REF_LAB_:
 //
-//	SEED         its low 40 bits choose the size of the cluster and the kinds of faults; see also scenes.go
+//	SEED         its low 40 bits choose the size of the cluster and the kinds of faults
+//	SCENE, WAY   the name of the scene to play, and the number of its way; see scenes.go
 //	WIRE, NOTES  the files for the messages, and for all else; see notes.go
 //	CALM         1 for a run without faults
 //	CONTROL      the name of a control run; see controls.go
@@ -42,14 +43,17 @@
 //	history.go   the clients' operations, for the check of linearizability
 //	planner.go   chooses items by the seed, with features.go, workload.go and load.go; aims.go by what moments.go sees
 //	openings.go  sequences of items that wait for the cluster, as does comeback.go
-//	scenes.go    scripted runs, with commandscenes.go; majority.go judges their lasting faults
+//	scenes.go    scripted runs, whose scripts are in the other files *scenes.go; majority.go judges lasting faults
+//	scripts.go   the steps of which scripts are made; they wait for the signs.go of any Raft
+//	settings.go  what holds for a whole run, such as the size of the cluster, and its limits.go
 //	disks.go     errors, damage and stops; diskaims.go, diskscenes.go and windows.go plan them
 //	recovery.go  the fault-free phase, with reads.go, gone.go and leaks.go; traffic.go ends a costly one early
 //	work.go      the limits on work; activity.go tells what a long run is doing
-//	notes.go     the notes, with reach.go and advice.go; output.go has the servers' output, spectra.go their executed code, and waits.go their blocked threads
+//	notes.go     the notes, with reach.go, sizes.go and advice.go; output.go has the servers' output, spectra.go their executed code, and waits.go their blocked threads
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -66,11 +70,12 @@ import (
 // goroutine calls. One goroutine runs at a time, so it needs no locks.
 type world struct {
 	clock
-	command    []string
-	seed       uint64
-	options    map[string]string
-	scene      *scene // nil in a random run
-	sceneCount int
+	command []string
+	seed    uint64
+	options map[string]string
+	// scene is nil in a random run, and in a replay.
+	scene    *scene
+	settings settings
 
 	protocol.Description
 	// unit is the election timeout.
@@ -91,6 +96,7 @@ type world struct {
 	minority
 	lateSnapshots
 	setUp
+	sizes sizes
 	askedLimits
 	// firstProbe is the number of the first write that shows the current recovery.
 	firstProbe int
@@ -119,8 +125,9 @@ func main() {
 	link.World(seed)
 	link.Date = time.UnixMicro(steering.Number("DATE"))
 	steering.Buffer()
-	w := &world{clock: newClock(), command: absolute(os.Args[2:]), seed: seed, scene: sceneOf(seed), has: map[string]bool{}, conditions: map[string]bool{}}
-	w.reached, w.cutOff, w.firstProbe, w.sceneCount = map[string]bool{}, map[string]int{}, firstProbe, len(scenes)
+	w := &world{clock: newClock(), command: absolute(os.Args[2:]), seed: seed, scene: chosenScene(), has: map[string]bool{}, conditions: map[string]bool{}}
+	w.reached, w.cutOff, w.firstProbe = map[string]bool{}, map[string]int{}, firstProbe
+	w.settings = w.chooseSettings()
 	w.submitted, w.lastRequest = map[string]*item{}, map[route]time.Duration{}
 	w.askedLimits = newAskedLimits()
 	w.weather, w.warnings, w.spectra = map[string]*item{}, map[string]string{}, openSpectra()
@@ -155,18 +162,8 @@ func isHello() bool { return steering.Number("HELLO") != 0 }
 // startCluster asks a first process for the adapter's Config, and starts all servers.
 func (w *world) startCluster() {
 	wanted := int(steering.Number("SERVERS"))
-	// The size is the user's, or else that of the scripted run (scene), or 3 for a control, or
-	// drawn.
-	count := wanted
-	if count == 0 && w.scene != nil {
-		count = w.scene.servers
-	} else if count == 0 && control() != "" {
-		count = 3
-	} else if count == 0 {
-		count = int(w.kindDice("servers").Pick(3, 3, 3, 5))
-	}
 	w.recorder = messages.NewRecorder(messages.Config{Record: steering.Record, Passed: w.observeMessage, Failed: noteFailedRequest})
-	w.describe(count)
+	w.describe(cmp.Or(wanted, w.settings.Servers))
 	if wanted != 0 && wanted != len(w.Members) {
 		problem := fmt.Sprintf("the project asks for %d servers, but the adapter for %d", wanted, len(w.Members))
 		w.refuseWith(refusal{Problem: problem, Advice: advise("give-one-size")})
@@ -178,7 +175,7 @@ func (w *world) startCluster() {
 	w.choose()
 	w.network = network.New(network.Config{
 		Seed: w.seed, Addresses: w.Addresses, IsCalm: steering.Number("CALM") != 0, Choices: w.networkChoices(),
-		After: w.after, Now: now, Blocked: w.isBlocked, Delay: w.delay, Tap: w.recorder,
+		After: w.after, Now: now, Blocked: w.isBlocked, Holds: w.isHeld, Delay: w.delay, Tap: tap{w},
 		Input:  func(id int, data []byte) { w.server(id).life.process.Deliver(link.Network, data) },
 		Failed: func(id int) { w.server(id).life.failedAt = now() },
 		Refuse: func(id int, text string) {

@@ -88,6 +88,7 @@ func (w *world) awaitMajority() bool {
 		return false
 	}
 	w.reach(lastingFaults[w.lasting[0].Kind].situation)
+	w.reach(minorityScene)
 	for _, s := range lost { // a deposed leader must not answer with what it has
 		if s.offers(protocol.Read) {
 			r.ask(s, item{Kind: protocol.Read, Key: probeKey})

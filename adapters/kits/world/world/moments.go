@@ -6,6 +6,7 @@
 package main
 
 import (
+	"strings"
 	"time"
 
 	"raftref/goroutines/messages"
@@ -69,6 +70,10 @@ func (p *planner) seeChange(s *server, change *protocol.Change, isNewCommit bool
 	if p == nil {
 		return
 	}
+	defer p.wake()
+	if isStep := change.Term != nil || change.Vote != nil || change.Log != nil; isStep && p.seesStores() && !p.w.hasFiles() {
+		p.seeStore(s)
+	}
 	if change.Role == protocol.Leader {
 		p.afterElection(s)
 	} else if change.Term != nil && s.life.role == protocol.Candidate {
@@ -97,18 +102,33 @@ func (p *planner) seeAcceptance(s *server) {
 // seeApplication takes the first application of a value for its commit, if no commit index is
 // shown.
 func (p *planner) seeApplication(s *server, values string) {
-	if p != nil && !p.w.showsCommit && !p.wasApplied[values] {
-		p.wasApplied[values] = true
+	if p == nil {
+		return
+	}
+	isFirst := false
+	for value := range strings.SplitSeq(values, ",") {
+		isFirst, p.wasApplied[value] = isFirst || !p.wasApplied[value], true
+	}
+	if isFirst && !p.w.showsCommit {
 		p.afterCommit(s)
 	}
+	p.wake()
 }
 
 func (p *planner) seeAnswer(s *server, op *operation) {
-	if p == nil || op.Kind != protocol.Write || !op.hasSucceeded() {
+	if p == nil {
+		return
+	}
+	defer p.wake()
+	leader := s
+	if write := p.trackedAs(op.Value); write != nil {
+		write.answer, leader = op.answer, p.leaderOf(write)
+	}
+	if op.Kind != protocol.Write || !op.hasSucceeded() {
 		return
 	}
 	if !p.w.showsCommit && !p.w.showsApplied {
-		p.afterCommit(s)
+		p.afterCommit(leader)
 	}
 	p.afterAcknowledgement(s, op)
 }
@@ -141,6 +161,10 @@ func (p *planner) seePacket(packet network.Packet) {
 		return
 	}
 	from, to := p.w.server(packet.From), p.w.server(packet.To)
+	if !packet.IsReply {
+		p.of(from).called = p.next().tick
+		p.wake()
+	}
 	if p.Chance(p.loss / 10) {
 		p.reset(from, to, p.Between(0, 5*time.Millisecond))
 	}

@@ -138,8 +138,9 @@ func (w *world) noteWorld() {
 		"servers": w.Members, "spares": append([]int{}, w.Spares...), "election_timeout_ms": milliseconds(w.unit),
 		"has": has, "left_out": w.unreached(), "lacks": w.lacks(), "undecoded": w.recorder.Undecoded(), "warnings": w.warnings,
 		"work": w.lateWork(), "loaded": w.loaded, "disk_faults": w.diskFaultNames(),
-		"scenes": w.sceneCount, "at_least_once": w.AtLeastOnce, "ignores_messages": w.IgnoreMessages, "doubts_states": w.DoubtsStates,
 		"polls_states": w.IsProgram, "allows_snapshots": w.allows(protocol.Snapshots),
+		"scenes": w.playableWays(), "goals": w.shownGoals(), "settings": w.settings, "sizes": w.sizes,
+		"at_least_once": w.AtLeastOnce, "ignores_messages": w.IgnoreMessages, "doubts_states": w.DoubtsStates,
 	})
 }
 

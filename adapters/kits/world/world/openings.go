@@ -1,5 +1,5 @@
 // This file has scripted beginnings for random runs: sequences that random calls and faults rarely
-// produce, such as an election that a minority does not hear of. The planner (planner.go) calls open,
+// produce, such as a follower that needs a snapshot. The planner (planner.go) calls open,
 // which draws some of them, and then goes on at random. A cut stops the packets from its first server
 // to the others. w.unit is the election timeout, in which timeoutsBetween draws durations.
 
@@ -23,10 +23,8 @@ func (p *planner) open() {
 	} else if p.w.mayTakeSnapshots() && p.Chance(0.2) { // the Raft may take them by itself
 		p.leaveBehind(int(p.Pick(16, 16, 40, 120)))
 	}
-	if choice := p.Intn(7); choice == 0 {
-		p.replaceLeader()
-	} else if choice == 1 {
-		p.hideElection()
+	if p.w.hasCommitted && p.Chance(0.25) {
+		p.playClassicScene()
 	}
 	if p.leader.offers(protocol.Remove) && p.hasChanges && p.Chance(0.5) {
 		p.resize()
@@ -37,41 +35,6 @@ func (p *planner) open() {
 	if p.mayCrash() && p.Chance(0.15) {
 		p.crashCandidate()
 	}
-}
-
-// replaceLeader lets a follower win an election while the others still hear their leader, which may
-// rely on its lease. See afterAcknowledgement for the read that follows the write.
-func (p *planner) replaceLeader() {
-	if s := p.anyOf(p.followers()); s != nil {
-		p.w.runFor(p.electionTime()) // its log is complete by then
-		p.inject(atOnce, item{Kind: cut, Servers: ids(p.leader, s), IsMutual: true, Lasts: p.timeoutsBetween(1.2, 1.5)})
-		if p.awaitElection(p.w.unit*6/5, s) {
-			p.write(s, atOnce)
-			p.w.runFor(p.w.unit / 4)
-		}
-	}
-}
-
-// hideElection lets a follower win a term that a minority does not hear of. One of those then stands
-// in the same term, and asks voters that follow the winner already.
-func (p *planner) hideElection() {
-	w, leader, followers := p.w, p.leader, p.followers()
-	if len(followers) < 2 {
-		return
-	}
-	holdNotes()
-	defer releaseNotes()
-	s := p.anyOf(followers)
-	rivals := without(followers, s)
-	w.runFor(p.electionTime()) // the logs are equal by then
-	p.inject(atOnce, item{Kind: cut, Servers: append(ids(s), ids(rivals[:(len(rivals)+1)/2]...)...), IsMutual: true, Lasts: p.timeoutsBetween(2.3, 2.6)})
-	// The follower misses its leader until it stands for election.
-	silence, began := p.inject(atOnce, item{Kind: cut, Servers: ids(leader, s), Lasts: p.timeoutsBetween(1.1, 1.2)}), now()
-	for p.stoodAt[s] < began && now() < began+w.unit {
-		w.runFor(p.electionTime() / 10)
-	}
-	w.shorten(silence)
-	w.runFor(p.timeoutsBetween(1.2, 1.4))
 }
 
 // tearWrite cuts the power during writes that span sectors, until one is torn. See afterStart for the

@@ -38,6 +38,10 @@ type planner struct {
 	aims
 	diskAims
 	sightings
+	signs
+	// isScripted is set while a script runs, and staged has the faults that it must end; see scripts.go.
+	isScripted bool
+	staged     []*item
 	// reads is the share of reads among the clients' calls in this phase.
 	reads           float64
 	calls, written  int
@@ -48,14 +52,14 @@ type planner struct {
 
 // plan runs the phase with faults.
 func (w *world) plan() {
-	p := &planner{w: w, features: w.drawFeatures(), aims: newAims(), sightings: newSightings(w.servers[0]), reads: 0.3}
+	p := &planner{w: w, features: w.drawFeatures(), aims: newAims(), sightings: newSightings(w.servers[0]), signs: newSigns(), reads: 0.3}
 	p.Nemesis = steering.NewNemesis(p, len(w.servers), w.unit)
 	w.planner = p
 	p.findLeader()
 	isStarting := func(s *server) bool { return s.isMember() && !s.isReady() }
 	haveAllStarted := func() bool { return len(w.those(isStarting)) == 0 }
 	// Faults may come before the first commit only if no plan of the run needs a working cluster.
-	needsCommit := !p.beginsEarly || p.hasComeback || p.longLog > 0 || w.seed&isUpgrade != 0 || w.HasSetUp
+	needsCommit := !p.beginsEarly || w.scene != nil || p.hasComeback || p.longLog > 0 || w.seed&isUpgrade != 0 || w.HasSetUp
 	if !w.await(w.patience(), haveAllStarted) || needsCommit && !p.warmUp() {
 		w.wasTooSlow = true
 		return
@@ -73,12 +77,14 @@ func (w *world) plan() {
 		}
 		w.runFor(w.unit)
 	case control() == retry:
-		p.loseReplies()
+		p.play(sceneNamed(lostReplyScene), bothLoseReplies)
 	case control() == amnesia:
-		p.forgetAll()
-	case p.isScripted:
-		p.settle()
-		w.scene.play(p)
+		p.perform((*planner).forgetAll)
+	case control() == secondVote:
+		p.perform((*planner).forgetVote)
+	case w.scene != nil:
+		p.playScene(w.scene)
+		return
 	case p.phases == 0:
 		p.serve(3*w.unit, workload{clientGap: 0.3})
 	case p.hasComeback && len(w.Members) >= 3:
@@ -309,6 +315,8 @@ func (p *planner) timeoutsBetween(least, most float64) time.Duration {
 
 func (p *planner) index(s *server) int { return s.id - p.w.servers[0].id }
 func (p *planner) anyServer() *server  { return p.anyOf(p.w.servers) }
+
+func (p *planner) members() []*server { return p.w.those((*server).isMember) }
 
 func (p *planner) followers() []*server {
 	return p.w.those(func(s *server) bool { return s.isMember() && s != p.leader })

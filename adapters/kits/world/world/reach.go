@@ -1,6 +1,6 @@
 // This file keeps a check from passing without having tested anything. It has the one list of the
-// faults, commands and situations that a check should reach, such as a power loss or a read at a new
-// leader. Each run notes those that it has missed, with the reason and a remedy. A pass names those
+// faults and commands that a check should have, beside the goals of its scenes, such as a power loss or a
+// delete. Each run notes those that it has missed, with the reason and a remedy. A pass names those
 // that no run has reached.
 
 package main
@@ -14,14 +14,11 @@ import (
 
 // The situations. The other keys of the list are kinds of items.
 const (
-	downMinority     = "down-minority"
-	silentMinority   = "silent-minority"
-	frozenMinority   = "frozen-minority"
-	slowMinority     = "slow-minority"
-	blackout         = "blackout"
-	readAtNewLeader  = "read-at-new-leader"
-	outdatedSnapshot = "outdated-snapshot"
-	variedThreshold  = "varied-threshold"
+	downMinority    = "down-minority"
+	silentMinority  = "silent-minority"
+	frozenMinority  = "frozen-minority"
+	slowMinority    = "slow-minority"
+	variedThreshold = "varied-threshold"
 )
 
 // An omission is a fault, a command or a situation that a run has gone without.
@@ -44,7 +41,7 @@ func (w *world) isTooSmallFor(key string) bool {
 	switch key {
 	case partition, cut, delays, reset, deadConnections:
 		return len(w.Members)+len(w.Spares) < 2
-	case downMinority, silentMinority, frozenMinority, slowMinority, readAtNewLeader, outdatedSnapshot:
+	case downMinority, silentMinority, frozenMinority, slowMinority:
 		return len(w.Members) < 3
 	}
 	return false
@@ -81,7 +78,6 @@ func (w *world) goals() []goal {
 	switchable("restarts", protocol.Restarts, advise("allow-restarts"), kill, power)
 	if w.allows(protocol.Restarts) {
 		switchable("power losses", protocol.PowerLosses, advise("allow-power-losses"), power)
-		add("a blackout", "", nil, blackout)
 		add("commits while a minority is down", "", nil, downMinority)
 	}
 	switchable("resets of connections", protocol.Resets, advise("allow-resets"), reset)
@@ -115,9 +111,6 @@ func (w *world) goals() []goal {
 		add("compare-and-set", "", advise("define-compare-and-set"), protocol.CompareAndSet)
 	}
 	add("long logs", "", nil, load)
-	if w.has[protocol.Read] {
-		add("a read at a leader's election", "", nil, readAtNewLeader)
-	}
 	if w.has[protocol.Add] && len(w.Spares) == 0 {
 		add("additions of servers", "the cluster has no spares", advise("set-spares"))
 	} else {
@@ -129,7 +122,6 @@ func (w *world) goals() []goal {
 	}
 	if w.mayTakeSnapshots() {
 		add("different snapshot thresholds", "", advise("use-snapshot-threshold"), variedThreshold)
-		add("a snapshot that arrives after newer entries", "", nil, outdatedSnapshot)
 	}
 	return goals
 }

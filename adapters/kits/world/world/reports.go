@@ -77,7 +77,7 @@ func (w *world) receive(s *server, report protocol.Report) {
 		noteDeclined(s, report.Declined)
 	case report.UsesThreshold:
 		if !w.reached[variedThreshold] {
-			noteEvent(meaning{Kind: "setting"}, object{}, "the snapshot threshold is %d entries", w.snapshotThreshold())
+			noteEvent(meaning{Kind: "setting"}, object{}, "the snapshot threshold is %d entries", w.settings.SnapshotThreshold)
 		}
 		w.reach(variedThreshold)
 	case report.HasDiskError:

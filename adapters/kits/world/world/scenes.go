@@ -1,286 +1,311 @@
-// This file has the scenes: short, scripted runs that test what Raft promises above all. A check
-// makes each once, before its random runs. A scene only chooses items, the faults and clients' calls
-// that make up a run's schedule, so that schedule repeats it. w.unit is the election timeout.
+// This file has the world's scripts for the scenes that model_check/scenes.py lists. A scene steers the
+// cluster into one situation, its goal, and calls reach with its name only if the run shows that. It has
+// several ways to do so, and draws their details. A script only chooses items, the faults and clients'
+// calls that make up a run's schedule, so that schedule repeats it.
 
 package main
 
 import (
 	"slices"
-	"time"
 
 	"raftref/goroutines/protocol"
+	"raftref/goroutines/steering"
 )
 
-// Bits 56 to 60 of a seed have the number of its scene, counted from 1. With the bit isPatient, the
-// scene first gives a cluster all the time that it may need to form.
+// With the bit isPatient in its seed, a scene first gives a cluster all the time that it may need to form.
+const isPatient = 1 << 55
+
 const (
-	sceneShift, sceneMask = 56, 31
-	isPatient             = 1 << 55
+	blackoutScene        = "blackout"
+	rivalsScene          = "rivals"
+	restartedVoterScene  = "restarted-voter"
+	bareQuorumScene      = "bare-quorum"
+	earlyReadScene       = "early-read"
+	deposedLeaderScene   = "deposed-leader"
+	minorityScene        = "minority"
+	overwriteScene       = "overwrite"
+	figure8Scene         = "figure-8"
+	evenSplitScene       = "even-split"
+	catchUpScene         = "catch-up"
+	lateSnapshotScene    = "late-snapshot"
+	lostReplyScene       = "lost-reply"
+	manyLivesScene       = "many-lives"
+	deadConnectionsScene = "dead-connections"
+	crashAmidWritesScene = "crash-amid-writes"
+	failedStartScene     = "failed-start"
+	removedLeaderScene   = "removed-leader"
+	steadyLoadScene      = "steady-load"
 )
 
-// A scene is a script for the planner.
+// A need is something that a Raft or its adapter must have.
+type need func(*world) bool
+
+func majority(w *world) bool         { return len(w.Members) >= 3 }
+func peers(w *world) bool            { return len(w.Members) >= 2 }
+func evenSize(w *world) bool         { return len(w.Members)%2 == 0 || len(w.Members) == w.settings.Servers }
+func freezes(w *world) bool          { return w.allows(protocol.LongPauses) }
+func badClocks(w *world) bool        { return w.mayJump() || w.ClockDrift > 0 }
+func readErrors(w *world) bool       { return w.DiskFaults&protocol.ReadErrors != 0 }
+func readableMessages(w *world) bool { return w.hasDecoded }
+func compaction(w *world) bool       { return w.mayTakeSnapshots() || w.has[protocol.Call] }
+func part(name string) need          { return func(w *world) bool { return w.has[name] } }
+
+var (
+	restarts  need = (*world).mayRestart
+	files     need = (*world).storesState
+	snapshots need = (*world).mayTakeSnapshots
+	padded    need = (*world).mayPad
+)
+
+// A scene has the ways to one goal.
 type scene struct {
-	// servers is the size of the cluster, unless the user has fixed that.
-	servers int
-	// threshold is the result of Server.SnapshotThreshold.
-	threshold int
-	play      func(*planner)
-	// seeksLeaks lets the run go on for minutes if a server has many sockets; see leaks.go.
-	seeksLeaks bool
-	// hasHardDisks makes a sync outlast a round trip, so that an acknowledgement can overtake it. A power
-	// loss then takes the whole cache.
-	hasHardDisks bool
+	name  string
+	needs []need
+	ways  []way
+	// retries is the number of further ways that one run tries, as long as it has missed the goal.
+	retries int
+}
+
+// A way is a script, and the settings under which it can work.
+type way struct {
+	play  func(*planner)
+	needs []need
+	// servers and thresholds, unless empty, have the values from which the settings are drawn.
+	servers, thresholds []float64
+	hasHardDisks        bool
+	seeksLeaks          bool
 	// hasAllChoices takes the harsh side of all that Linux leaves open; see choices.go.
 	hasAllChoices bool
+	// isLast says that no random faults may follow.
+	isLast bool
 }
+
+// These are choices of the snapshot threshold. A snapshot would replace the entries that some ways are about.
+var (
+	low  = []float64{2, 5, 5, 12}
+	high = []float64{40, neverCompacts, neverCompacts}
+	none = []float64{neverCompacts}
+)
 
 const (
 	leadersMinority, secondMinority, thirdMinority = 0, 1, 2
 	afterWriteback, withoutWriteback               = true, false
+	atLeader, atFollower                           = true, false
+	atStore, atAnswer                              = true, false
+	// bothLoseReplies is the number of the way in which first a follower and then the leader loses a reply.
+	bothLoseReplies = 1
 )
 
-// Restarts come first: a server that forgets its state also stalls in the later scenes, which says less.
-// The three minorities together have every server, so each server is needed in some scene.
-var scenes = []scene{
-	{servers: 3, threshold: neverCompacts, play: func(p *planner) { p.blackOut(afterWriteback) }, hasHardDisks: true},
-	{servers: 3, threshold: 5, play: (*planner).restartVoters},
-	{servers: 3, threshold: 5, play: func(p *planner) { p.loseMinority(leadersMinority, kill) }},
-	{servers: 3, threshold: neverCompacts, play: func(p *planner) { p.loseMinority(secondMinority, kill) }},
-	{servers: 3, threshold: 5, play: func(p *planner) { p.loseMinority(thirdMinority, partition) }},
-	{servers: 3, threshold: 5, play: func(p *planner) { p.loseMinority(leadersMinority, partition) }},
-	{servers: 5, threshold: 20, play: func(p *planner) { p.loseMinority(leadersMinority, partition) }},
-	{servers: 3, threshold: 5, play: (*planner).readAtNewLeader},
-	{servers: 3, threshold: 20, play: (*planner).delaySnapshot},
-	{servers: 3, threshold: neverCompacts, play: (*planner).loseReplies},
-	{servers: 3, threshold: 5, play: (*planner).deleteUnseen},
-	// The arguments are the sizes of the commands in bytes.
-	{servers: 3, threshold: neverCompacts, play: func(p *planner) { p.growCommands(longValueSize, 3<<10, 40<<10, 70<<10, 1100<<10) }},
-	{servers: 3, threshold: 2, play: func(p *planner) { p.growCommands(20<<10, 20<<10, 70<<10, 200<<10) }},
-	{servers: 3, threshold: 20, play: func(p *planner) { p.outliveLease(back) }},
-	{servers: 3, threshold: 20, play: func(p *planner) { p.outliveLease(ahead); p.outliveLease(standstill) }},
-	{servers: 3, threshold: 20, play: func(p *planner) { p.loseMinority(secondMinority, freeze) }},
-	{servers: 3, threshold: 20, play: func(p *planner) { p.loseMinority(leadersMinority, freeze) }},
-	{servers: 3, threshold: 20, play: func(p *planner) { p.loseMinority(secondMinority, slowDisk) }},
-	{servers: 3, threshold: 20, play: func(p *planner) { p.loseConnections(p.followers()[:min(1, len(p.followers()))]) }},
-	{servers: 3, threshold: 20, play: func(p *planner) { p.loseConnections(p.w.servers) }},
-	{servers: 3, threshold: 20, play: (*planner).removeLeader},
-	{servers: 3, threshold: 5, play: (*planner).interruptSnapshots},
-	{servers: 3, threshold: 5, play: (*planner).failEachRead},
-	{servers: 3, threshold: 20, play: func(p *planner) { p.serve(10*p.w.unit, workload{clientGap: 1}) }, seeksLeaks: true},
-	{servers: 4, threshold: neverCompacts, play: func(p *planner) { p.splitEvenly(); p.overwriteChange() }},
-	{servers: 3, threshold: neverCompacts, play: (*planner).overwriteLarge},
-	{servers: 3, threshold: 5, play: (*planner).overwriteAndRestart},
-	{servers: 3, threshold: 14, play: (*planner).growState},
-	{servers: 3, threshold: neverCompacts, play: func(p *planner) { p.blackOut(withoutWriteback) }},
-	{servers: 3, threshold: neverCompacts, play: (*planner).blackOutLongLog, hasHardDisks: true},
-	{servers: 3, threshold: 5, play: (*planner).meetChoices, hasAllChoices: true},
+// minorityWay returns the way that takes one minority away. The three together have every server.
+func minorityWay(number int, kind string, needs ...need) way {
+	return way{play: func(p *planner) { p.loseMinority(number, kind) }, needs: needs, isLast: true}
 }
 
-// sceneOf returns the scene of a seed, or nil.
-func sceneOf(seed uint64) *scene {
-	if number := int(seed >> sceneShift & sceneMask); 0 < number && number <= len(scenes) {
-		return &scenes[number-1]
+// scenes returns all scenes. It is a function because the scripts of random runs refer to it in turn.
+func scenes() []scene {
+	return []scene{
+		{name: blackoutScene, needs: []need{restarts}, ways: []way{
+			{play: func(p *planner) { p.blackOut(afterWriteback) }, thresholds: none, hasHardDisks: true},
+			{play: func(p *planner) { p.blackOut(withoutWriteback) }},
+			// The log has outgrown its first page, and perhaps its first file.
+			{play: func(p *planner) { p.runLoad(120, 3*p.w.unit); p.blackOut(afterWriteback) }, thresholds: none, hasHardDisks: true},
+		}},
+		{name: rivalsScene, needs: []need{majority}, retries: 2, ways: []way{
+			{play: func(p *planner) { p.contest(atOnceToo, noCrash) }},
+			{play: (*planner).delayVotes},
+			{play: func(p *planner) { p.contest(afterwards, noCrash) }},
+		}},
+		{name: restartedVoterScene, needs: []need{majority, restarts}, retries: 2, ways: []way{
+			{play: func(p *planner) { p.contest(afterwards, p.hardCrash()) }, hasHardDisks: true},
+			{play: func(p *planner) { p.contest(halted, p.hardCrash()) }, hasHardDisks: true},
+			{play: func(p *planner) { p.contest(atOnceToo, p.anyCrash()) }},
+		}},
+		{name: bareQuorumScene, needs: []need{majority}, retries: 1, ways: []way{
+			{play: func(p *planner) { p.crashWitness(atFollower) }, thresholds: high, hasHardDisks: true},
+			{play: func(p *planner) { p.crashWitness(atLeader) }, needs: []need{restarts}, thresholds: high, hasHardDisks: true},
+			{play: func(p *planner) { p.askWitness(p.leaveOut(p.drawLag())) }},
+			// The outdated log is the longer one.
+			{play: func(p *planner) { p.askWitness(p.replaceLeader(func() { p.pileUp(12) })) }},
+			{play: (*planner).meetDeposedLeader},
+			{play: (*planner).overtakeRequest, thresholds: high},
+		}},
+		{name: earlyReadScene, needs: []need{majority, part(protocol.Read)}, retries: 2, ways: []way{
+			{play: func(p *planner) { p.readEarly(atStore, int(p.Pick(0, 2))) }},
+			// One batch cannot bring the voters up to date.
+			{play: func(p *planner) { p.readEarly(atStore, int(p.Pick(70, 140))) }, thresholds: none},
+			{play: func(p *planner) { p.readEarly(atAnswer, p.drawLag()) }},
+		}},
+		{name: deposedLeaderScene, needs: []need{majority, part(protocol.Read)}, retries: 1, ways: []way{
+			{play: (*planner).awaitReplies},
+			{play: func(p *planner) { p.outliveLease(back) }, needs: []need{badClocks}},
+			{play: func(p *planner) { p.outliveLease(ahead) }, needs: []need{badClocks}},
+			{play: func(p *planner) { p.outliveLease(standstill) }, needs: []need{freezes}},
+			{play: (*planner).bypassLeader},
+		}},
+		{name: minorityScene, needs: []need{majority}, ways: []way{
+			minorityWay(leadersMinority, kill),
+			minorityWay(secondMinority, kill),
+			minorityWay(thirdMinority, partition),
+			minorityWay(leadersMinority, partition),
+			{play: func(p *planner) { p.loseMinority(leadersMinority, partition) }, servers: []float64{5}, isLast: true},
+			minorityWay(secondMinority, freeze, freezes),
+			minorityWay(leadersMinority, freeze, freezes),
+			minorityWay(secondMinority, slowDisk, files),
+		}},
+		{name: overwriteScene, needs: []need{majority}, retries: 1, ways: []way{
+			{play: func(p *planner) { p.overwriteBacklog(p.Chance(0.5)) }, thresholds: none},
+			{play: (*planner).overwriteLongTerm, thresholds: none},
+			{play: func(p *planner) { p.overwriteBacklog(p.Chance(0.5)) }, thresholds: low},
+			{play: (*planner).overwriteLarge, needs: []need{padded}, thresholds: none},
+			{play: (*planner).overwriteAndRestart, needs: []need{restarts, snapshots}, thresholds: []float64{5}},
+			{play: (*planner).overwriteChange, needs: []need{part(protocol.Remove)}, servers: []float64{4}, thresholds: none},
+		}},
+		{name: figure8Scene, needs: []need{majority}, retries: 1, ways: []way{
+			{play: func(p *planner) { p.passOnOldEntries(int(p.Pick(1, 4))) }, thresholds: high},
+			{play: func(p *planner) { p.passOnOldEntries(int(p.Pick(40, 70))) }, thresholds: none},
+			{play: func(p *planner) { p.passOnOldEntries(int(p.Pick(70, 140, 270))) }, thresholds: none},
+		}},
+		{name: evenSplitScene, needs: []need{peers, evenSize}, ways: []way{
+			{play: (*planner).splitEvenly, servers: []float64{4}},
+		}},
+		{name: catchUpScene, needs: []need{majority}, ways: []way{
+			{play: (*planner).missSnapshot, thresholds: low},
+			{play: func(p *planner) { p.missCommands(longValueSize, 3<<10, 40<<10, 70<<10, 1100<<10) }, needs: []need{padded}, thresholds: none},
+			{play: func(p *planner) { p.missCommands(20<<10, 20<<10, 70<<10, 200<<10) }, needs: []need{padded}, thresholds: []float64{2}},
+			{play: (*planner).missState, needs: []need{padded, snapshots}, servers: []float64{3}, thresholds: []float64{14}},
+			{play: (*planner).missThousands, servers: []float64{3}, thresholds: none},
+			{play: (*planner).crashBehind, needs: []need{restarts, part(protocol.Applied)}, servers: []float64{3}, thresholds: none},
+		}},
+		{name: lateSnapshotScene, needs: []need{majority, snapshots, readableMessages}, ways: []way{
+			{play: (*planner).delaySnapshot, thresholds: []float64{12, 20}},
+		}},
+		{name: lostReplyScene, needs: []need{majority, part(protocol.Write)}, ways: []way{
+			{play: func(p *planner) { p.loseReplies(atLeader) }, thresholds: none},
+			{play: func(p *planner) { p.loseReplies(atFollower); p.loseReplies(atLeader) }, thresholds: low},
+			{play: func(p *planner) { p.loseReplies(atFollower) }, thresholds: high},
+		}},
+		{name: manyLivesScene, needs: []need{restarts}, ways: []way{
+			{play: (*planner).meetChoices, thresholds: []float64{5}, hasAllChoices: true},
+			{play: (*planner).restartAll},
+		}},
+		{name: deadConnectionsScene, needs: []need{peers, (*world).maySwallow}, ways: []way{
+			{play: func(p *planner) { p.loseConnections(p.followers()[:1]) }},
+			{play: func(p *planner) { p.loseConnections(p.w.servers) }},
+		}},
+		{name: crashAmidWritesScene, needs: []need{restarts, compaction}, ways: []way{
+			{play: (*planner).interruptSnapshots, servers: []float64{3}, thresholds: []float64{5}},
+		}},
+		{name: failedStartScene, needs: []need{majority, restarts, readErrors}, ways: []way{
+			{play: (*planner).failEachRead, servers: []float64{3}, thresholds: []float64{5}},
+		}},
+		{name: removedLeaderScene, needs: []need{majority, part(protocol.Remove)}, ways: []way{
+			{play: (*planner).removeLeader, isLast: true},
+		}},
+		{name: steadyLoadScene, ways: []way{
+			{play: (*planner).keepBusy, servers: []float64{3}, seeksLeaks: true, isLast: true},
+		}},
+	}
+}
+
+// sceneNamed returns the scene with this name, or nil.
+func sceneNamed(name string) *scene {
+	all := scenes()
+	if index := slices.IndexFunc(all, func(it scene) bool { return it.name == name }); index >= 0 {
+		return &all[index]
 	}
 	return nil
 }
 
-// stage adds an item to the schedule of a scene. Unlike inject, it needs no phase with faults.
-func (p *planner) stage(it item) *item {
-	it.At = now() + justAfter
-	p.w.schedule(&it)
-	return &it
+// chosenScene returns the scene of this run, or nil. A replay follows its schedule instead.
+func chosenScene() *scene {
+	return ifElse(steering.Setting("SCHEDULE") == "", sceneNamed(steering.Setting("SCENE")), nil)
 }
 
-// settle waits until the cluster has formed, as far as that is known.
-func (p *planner) settle() {
-	if p.w.seed&isPatient != 0 {
-		p.w.await(p.w.patience(), func() bool { return false })
+func (s *scene) chosenWay() *way { return &s.ways[int(steering.Number("WAY"))%len(s.ways)] }
+
+// adjust changes the settings that the seed has drawn to those that the way needs.
+func (way *way) adjust(chosen *settings, d steering.Dice) {
+	if way.servers != nil {
+		chosen.Servers = int(d.Pick(way.servers...))
 	}
-	p.write(p.leader, atOnce)
-	p.w.runFor(p.w.unit)
+	if way.thresholds != nil {
+		chosen.SnapshotThreshold = int(d.Pick(way.thresholds...))
+	}
+	chosen.HasHardDisks, chosen.SeeksLeaks = way.hasHardDisks || d.Chance(0.15), way.seeksLeaks
 }
 
-// loseMinority takes the largest minority away by a lasting fault, until the others have committed
-// without it; see majority.go.
-func (p *planner) loseMinority(number int, kind string) {
-	w, members := p.w, append([]*server{p.leader}, p.followers()...)
-	size := (len(members) - 1) / 2
-	if size == 0 {
-		return
-	}
-	// With the leader first, number selects consecutive members, and wraps around.
-	lost := slices.Concat(members, members)[number*size:][:size]
-	switch {
-	case kind == slowDisk && !w.storesState(), kind == freeze && !w.allows(protocol.LongPauses):
-		return
-	case kind == slowDisk: // a call that waits for this disk times out
-		p.stage(item{Kind: kind, Servers: ids(lost...), IsLasting: true, Latency: 2 * callTimeout * w.unit})
-	case kind == freeze || kind == kill && w.mayRestart():
-		for _, s := range lost {
-			p.stage(item{Kind: kind, Servers: ids(s), IsLasting: true})
-		}
-	default:
-		p.stage(item{Kind: partition, Servers: ids(lost...), IsLasting: true})
-	}
-	p.write(p.leader, justAfter)
-	if number != leadersMinority { // the leader's queues and windows for the lost servers fill up
-		p.runLoad(3*loadClients, 3*w.unit)
-	}
-	if kind == freeze {
-		p.awaitNoAnswer(lost)
-	}
-	w.runFor(w.unit / 10)
-}
-
-// splitEvenly writes in both halves of a cluster. If its size is even, neither is a majority.
-func (p *planner) splitEvenly() {
-	if members := p.w.those((*server).isMember); len(members) > 1 {
-		p.stage(item{Kind: partition, Servers: ids(members[:len(members)/2]...), Lasts: 3 * p.w.unit})
-	}
-	p.serve(4*p.w.unit, workload{clientGap: 1})
-	p.awaitCalm()
-}
-
-// atAcknowledgement writes, and acts at the first sign of the commit, before the followers hear of it.
-func (p *planner) atAcknowledgement(act func()) {
-	p.onCommit = act
-	p.write(p.leader, atOnce)
-	p.w.await(callTimeout*p.w.unit, func() bool { return p.onCommit == nil })
-	p.cue()
-}
-
-// blackOutLongLog is blackOut once the log has outgrown its first page, and perhaps its first file.
-func (p *planner) blackOutLongLog() {
-	const entries = 120
-	if p.w.mayRestart() {
-		p.runLoad(entries, 3*p.w.unit)
-		p.blackOut(afterWriteback)
-	}
-}
-
-// blackOut cuts the power of all servers at once. The leader returns last, so the followers' disks must
-// have the write. Without a writeback before, a Raft that never syncs would also lose its configuration,
-// and stall instead of showing the loss.
-func (p *planner) blackOut(writesBack bool) {
-	w, kind := p.w, ifElse(p.w.allows(protocol.PowerLosses), power, kill)
-	if !w.mayRestart() {
-		return
-	}
-	if writesBack && kind == power {
-		p.stage(item{Kind: writeback})
-	}
-	p.atAcknowledgement(func() {
-		p.stage(item{Kind: kind, Servers: ids(p.leader), Lasts: 3 * w.unit})
-		for _, s := range p.followers() {
-			p.stage(item{Kind: kind, Servers: ids(s), Lasts: w.unit / 5})
-		}
-		w.reach(blackout)
-	})
-	w.runFor(3 * w.unit)
-}
-
-// readAtNewLeader cuts off a leader that alone knows of a commit. Its successor has the entry, but must
-// not answer a read before it has committed in its own term (§8 of the paper).
-func (p *planner) readAtNewLeader() {
-	w, followers := p.w, p.followers()
-	if len(followers) < 2 || !w.has[protocol.Read] {
-		return
-	}
-	read := item{Kind: protocol.Read, Key: p.key(p.written)}
-	p.atAcknowledgement(func() { p.stage(item{Kind: partition, Servers: ids(p.leader), Lasts: 4 * w.unit}) })
-	p.onElection = func(s *server) {
-		p.call(s, atOnce, read)
-		w.reach(readAtNewLeader)
-	}
-	// The election may not show, and a leader may serve reads only a little later.
-	for end := now() + 3*w.unit; now() < end; w.runFor(w.unit / 5) {
-		for _, s := range followers {
-			p.call(s, atOnce, read)
+// playable returns the numbers of the ways whose needs the Raft meets.
+func (s *scene) playable(w *world) (numbers []int) {
+	for number, way := range s.ways {
+		if !slices.ContainsFunc(slices.Concat(s.needs, way.needs), func(isMet need) bool { return !isMet(w) }) {
+			numbers = append(numbers, number)
 		}
 	}
+	return numbers
 }
 
-// delaySnapshot lets a follower need a snapshot, and holds the first snapshot back. The leader may send
-// another, and further entries, before the first arrives.
-func (p *planner) delaySnapshot() {
-	w, followers := p.w, p.followers()
-	if len(followers) < 2 || !w.mayTakeSnapshots() {
-		return
+// playableWays returns those numbers for each scene that has any, and shownGoals the names of the scenes
+// whose goals this run has shown.
+func (w *world) playableWays() map[string][]int {
+	ways := map[string][]int{}
+	for _, s := range scenes() {
+		if numbers := s.playable(w); numbers != nil {
+			ways[s.name] = numbers
+		}
 	}
-	s, absence := followers[0], 2*w.unit/5
-	if w.mayRestart() {
-		p.stage(item{Kind: kill, Servers: ids(s), Lasts: absence})
-	} else {
-		p.withhold(s, absence)
-	}
-	p.stage(item{Kind: lateSnapshot, Servers: ids(s), Latency: 4 * w.unit})
-	p.runLoad(30, absence)
-	for range 5 {
-		w.runFor(w.unit)
-		p.write(p.leader, atOnce)
-	}
+	return ways
 }
 
-// withhold makes a running follower miss the entries of some time.
-func (p *planner) withhold(s *server, absence time.Duration) {
-	p.stage(item{Kind: partition, Servers: ids(s), Lasts: absence})
-	if p.w.allows(protocol.Resets) { // otherwise TCP delivers them later
-		p.w.after(absence*9/10, func() { p.stage(item{Kind: reset, Servers: ids(p.leader, s)}) })
+func (w *world) shownGoals() []string {
+	names := []string{}
+	for _, s := range scenes() {
+		if w.reached[s.name] {
+			names = append(names, s.name)
+		}
 	}
+	return names
 }
 
-// awaitNoAnswer lets the others call servers that stand still for a long time, on old connections and
-// then on new ones. Their hosts accept those, so only a deadline ends a call.
-func (p *planner) awaitNoAnswer(frozen []*server) {
+// playScene plays the way that the checker has chosen. Other things may go wrong meanwhile, and random
+// faults may follow.
+func (p *planner) playScene(s *scene) {
 	w := p.w
-	for round := range 8 {
-		// In the third round, the others lose their connections to a frozen server, and must dial
-		// again.
-		for _, s := range w.those(func(s *server) bool { return round == 2 && s.loss == "" && w.allows(protocol.Resets) }) {
-			p.stage(item{Kind: reset, Servers: ids(s, frozen[0])})
-		}
-		p.serve(w.unit, workload{clientGap: 0.3})
+	if w.seed&isPatient != 0 {
+		w.await(w.patience(), func() bool { return false })
+	}
+	isLast := s.chosenWay().isLast
+	if !isLast && p.Chance(0.25) {
+		p.drawWeather(steering.MessageFaults{}, 10*w.unit)
+	}
+	p.play(s, int(steering.Number("WAY"))%len(s.ways))
+	if !isLast && p.Chance(0.2) {
+		p.phase()
 	}
 }
 
-// loseConnections makes the open connections of some servers dead. Each must be replaced by a new one.
-// It does so several times, since a new leader opens connections that the cluster has not had before.
-func (p *planner) loseConnections(servers []*server) {
-	for round := 0; round <= len(p.w.servers) && p.w.maySwallow() && len(servers) > 0; round++ {
-		p.stage(item{Kind: deadConnections, Servers: ids(servers...)})
-		p.serve(2*p.w.unit, workload{clientGap: 0.5})
-	}
-}
-
-// removeLeader asks the leader to remove itself, without any fault; see awaitChange.
-func (p *planner) removeLeader() {
-	if p.leader.offers(protocol.Remove) && len(p.followers()) > 1 {
-		p.call(p.leader, atOnce, item{Kind: protocol.Remove, Member: p.leader.id})
-		p.serve((callTimeout+1)*p.w.unit, workload{clientGap: 1})
-	}
-}
-
-// restartVoters holds an election while a minority is down, cuts off the winner, and restarts its voters.
-// The minority returns a little earlier, so it stands first, and in the winner's term (§5.2 of the paper).
-func (p *planner) restartVoters() {
-	w := p.w
-	for attempt := 0; attempt < 3 && w.mayRestart() && len(w.Members) >= 3; attempt++ {
-		absent, returnAt := p.followers()[:(len(w.Members)-1)/2], now()+2*w.unit
-		for _, s := range absent {
-			p.stage(item{Kind: kill, Servers: ids(s), Lasts: returnAt - now()})
-		}
-		p.stage(item{Kind: kill, Servers: ids(p.leader), Lasts: w.unit / 10})
-		p.onElection = func(winner *server) {
-			p.onElection = nil
-			p.stage(item{Kind: partition, Servers: ids(winner), Lasts: returnAt + 3*w.unit/2 - now()})
-			for _, s := range slices.DeleteFunc(p.followers(), func(s *server) bool { return slices.Contains(absent, s) }) {
-				p.stage(item{Kind: kill, Servers: ids(s), Lasts: returnAt + 2*w.unit/5 - now()})
+// play plays a scene in one way, and then in others as long as it misses its goal.
+func (p *planner) play(s *scene, number int) {
+	for range 1 + s.retries {
+		p.perform(func(p *planner) {
+			if p.settle() && slices.Contains(s.playable(p.w), number) {
+				s.ways[number].play(p)
 			}
+		})
+		// A way that draws its settings fits those of any other.
+		others := slices.DeleteFunc(s.playable(p.w), func(other int) bool { return s.ways[other].servers != nil })
+		if p.w.reached[s.name] || len(others) == 0 {
+			return
 		}
-		w.runFor(returnAt - now())
-		p.onElection = nil
-		w.runFor(3 * w.unit)
-		p.write(p.leader, atOnce)
-		w.runFor(w.unit / 2)
+		number = others[(slices.Index(others, number)+1)%len(others)]
+	}
+}
+
+// playClassicScene opens a random run with one of the scenes about elections and commits.
+func (p *planner) playClassicScene() {
+	names := []string{rivalsScene, restartedVoterScene, bareQuorumScene, earlyReadScene, deposedLeaderScene}
+	s := sceneNamed(names[p.Intn(len(names))])
+	if numbers := s.playable(p.w); numbers != nil {
+		s.retries = 0
+		p.play(s, numbers[p.Intn(len(numbers))])
 	}
 }

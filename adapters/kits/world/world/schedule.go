@@ -24,6 +24,7 @@ import (
 const (
 	partition = "partition" // cuts Servers off from all others
 	cut       = "cut"       // stops the packets from the first of Servers to the others
+	hold      = "hold"      // is a cut after which datagrams arrive too, as the bytes of TCP do
 	reset     = "reset"     // resets the connections between two Servers
 	kill      = "kill"
 	power     = "power"
@@ -34,8 +35,9 @@ const (
 	clockDrift      = "clock-drift" // lets the clocks of Servers run fast by the share Drift from now on
 	upgrade         = "upgrade"     // restarts a server on the new code; see upgrades.go
 	writeback       = "writeback"   // makes all files durable; the checker counts it as no fault
-	// lateSnapshot delays the next snapshot for a server by Latency.
-	lateSnapshot = "late-snapshot"
+	// lateSnapshot delays the next snapshot for a server by Latency, and latePacket the next packet from
+	// the first of Servers to the second.
+	lateSnapshot, latePacket = "late-snapshot", "late-packet"
 	// These make a server's calls on files fail while they last.
 	writeError = "write-error"
 	syncError  = "sync-error"
@@ -52,7 +54,7 @@ const (
 
 // leastServers has the number of servers that a fault or a load must name. A call needs one.
 var leastServers = map[string]int{
-	cut: 1, reset: 2, kill: 1, power: 1, freeze: 1, writeError: 1, syncError: 1, readError: 1, tornRecord: 1, badRecord: 1,
+	cut: 1, hold: 1, latePacket: 2, reset: 2, kill: 1, power: 1, freeze: 1, writeError: 1, syncError: 1, readError: 1, tornRecord: 1, badRecord: 1,
 	lateSnapshot: 1, load: 1, deadConnections: 1, clockJump: 1, clockDrift: 1, upgrade: 1,
 }
 
@@ -73,6 +75,8 @@ type item struct {
 	// First and Count are the numbers of the values that a load writes; see load.go.
 	First int `json:"first,omitempty"`
 	Count int `json:"count,omitempty"`
+	// Clients is the number of a load's calls that may be open at once, unless 0.
+	Clients int `json:"clients,omitempty"`
 	// Size, unless 0, is the length of Value with its padding. Expected is for a compare-and-set.
 	Size     int    `json:"size,omitempty"`
 	Expected string `json:"expected,omitempty"`
@@ -118,6 +122,8 @@ func (it *item) read(text []byte) (problem string) {
 		return "has a time that is negative, or above a year"
 	case it.Size < 0 || it.Size > 64<<20 || it.Step.Abs() > time.Hour || math.Abs(it.Drift) > 0.5:
 		return "has a size above 64 MiB, a step above an hour, or a drift above 0.5"
+	case it.Clients < 0 || it.Clients > it.Count:
+		return `has more "clients" than its "count", or fewer than none`
 	case it.Kind == protocol.CompareAndSet && len(it.Value) != protocol.ValueLength:
 		return `needs a "value" such as "v0017"`
 	case it.Kind == delays && it.Delays == nil, it.Kind == pauses && it.Pauses == nil:

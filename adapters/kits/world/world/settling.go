@@ -14,8 +14,20 @@ import (
 	"raftref/goroutines/steering"
 )
 
-// A period has both its ends.
-type period struct{ from, to time.Duration }
+// A period is the time for which a fault holds a server up. The fault may yet be shortened.
+type period struct {
+	from  time.Duration
+	fault *item
+}
+
+// to returns its end. The last pause or slow call may outlast the fault.
+func (p period) to() time.Duration {
+	end := p.from + p.fault.Lasts + 2*p.fault.Latency
+	if p.fault.Pauses != nil {
+		end += p.fault.Pauses.Longest
+	}
+	return end
+}
 
 // A mark is the number of lines that the wire had at some time.
 type mark struct {
@@ -35,16 +47,11 @@ func (s *settling) markLine() {
 	}
 }
 
-// addHold takes a fault that begins now. The last pause or slow call may outlast it.
+// addHold takes a fault that begins now.
 func (s *settling) addHold(it *item) {
-	if it.Kind == delays {
-		return
+	if it.Kind != delays {
+		s.holds = append(s.holds, period{now(), it})
 	}
-	end := now() + it.Lasts + 2*it.Latency
-	if it.Pauses != nil {
-		end += it.Pauses.Longest
-	}
-	s.holds = append(s.holds, period{now(), end})
 }
 
 // settledTime returns the last time after which the servers have had that much time.
@@ -53,7 +60,7 @@ func (w *world) settledTime() time.Duration {
 	from := now() - needed
 	// A hold that reaches into the time moves it to before that hold.
 	for _, hold := range slices.Backward(w.holds) {
-		if hold.to >= from {
+		if hold.to() >= from {
 			from = min(from, hold.from-needed)
 		}
 	}

@@ -112,14 +112,11 @@ func (p *planner) strike(s *server, it window) {
 	}
 }
 
-// interruptSnapshots is a scene that cuts the power after each change of a file that a plain write does
+// interruptSnapshots is a script that crashes a server after each change of a file that a plain write does
 // not make, one change after another. The other servers then leave in turn, so that the crashed server may
 // lead with what it has recovered.
 func (p *planner) interruptSnapshots() {
 	w, seen := p.w, map[string]bool{}
-	if !w.mayRestart() || !w.allows(protocol.PowerLosses) || !w.mayTakeSnapshots() && !w.has[protocol.Call] {
-		return
-	}
 	var struck *server
 	// The first round only learns the steps of a plain write. The kinds below Sync change a file.
 	isLearning := true
@@ -128,7 +125,8 @@ func (p *planner) interruptSnapshots() {
 		if change.Kind < disk.Sync && s.isReady() && struck == nil && !seen[step] {
 			if seen[step] = true; !isLearning {
 				struck = s
-				p.stage(item{Kind: power, Servers: ids(s), Lasts: w.unit / 10})
+				p.stage(item{Kind: p.hardCrash(), Servers: ids(s), Lasts: w.unit / 10})
+				w.reach(crashAmidWritesScene)
 			}
 		}
 	}
@@ -207,7 +205,7 @@ func (p *planner) crashAmidPauses() {
 		}
 	}
 	if s.lives > before {
-		p.readAt(s, keys)
+		p.perform(func(p *planner) { p.audit(s, keys...) })
 	}
 }
 
@@ -230,25 +228,4 @@ func (p *planner) watchLocks(s *server, chosen scheduler.Pauses, work func(), se
 	}
 	p.onWatched = nil
 	p.watchDisks(false)
-}
-
-// readAt compares a server's state machine with that of the leader, by reads. It may have to lead for that.
-func (p *planner) readAt(s *server, keys []string) {
-	read := func(at *server) {
-		for some := range slices.Chunk(keys, mostOpenCalls/2) {
-			for _, key := range some {
-				p.call(at, atOnce, item{Kind: protocol.Read, Key: key})
-			}
-			p.w.runFor(p.electionTime())
-		}
-	}
-	// With Local, the end of the run compares them.
-	if p.w.has[protocol.Local] || !p.w.has[protocol.Read] || !p.awaitCalm() {
-		return
-	}
-	if read(p.leader); s != p.leader {
-		p.promote(s)
-		p.awaitElection(p.w.unit*3/2, s)
-		read(s)
-	}
 }

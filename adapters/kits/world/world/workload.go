@@ -57,10 +57,10 @@ func (p *planner) clientTargets(tries int) []*server {
 }
 
 func (p *planner) call(s *server, delay time.Duration, it item) {
-	if s.offers(it.Kind) && p.w.openCalls(s) < mostOpenCalls && p.calls < mostCalls {
+	if s.offers(it.Kind) && (p.isScripted || p.w.openCalls(s) < mostOpenCalls) && p.calls < mostCalls {
 		p.calls++
 		// A deadline within one round trip makes the client give up while its command is in flight.
-		if it.Servers = ids(s); p.hasDeadlines && slices.Contains(commands, it.Kind) && p.Chance(0.3) {
+		if it.Servers = ids(s); p.hasDeadlines && !p.isScripted && slices.Contains(commands, it.Kind) && p.Chance(0.3) {
 			it.Lasts = p.Between(time.Microsecond, p.w.scaled(usualRoundTrip))
 		}
 		p.inject(delay, it)
@@ -105,7 +105,10 @@ func (p *planner) submit(s *server, delay time.Duration, it item) {
 		it.Value = protocol.Value(p.written + 1)
 		p.call(s, delay, it)
 		// The value is used up only if the call was made.
-		p.written += p.calls - before
+		if p.calls > before {
+			p.written++
+			p.track(s, it.Key, it.Value)
+		}
 	}
 }
 

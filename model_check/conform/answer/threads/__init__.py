@@ -21,6 +21,7 @@ from model_check.output.rows import count
 from model_check.support.stop_reason import limit_of
 from model_check.wire.answer import describe_counts
 from model_check.world.runner.process import printed_text
+from model_check.world.scenes import round_length
 from model_check.world.search import RUNS, WORLD_RUNS, ThreadedResult
 from model_check.world.tally import SimilarViolations
 
@@ -123,7 +124,7 @@ def _advice(outcome: ThreadedOutcome) -> str:
 
 def _describe_runs(result: ThreadedResult) -> str:
     """Return the number of runs, and the events in them."""
-    parts = [f"{result.runs:,} of {result.search.runs:,} runs in virtual time"]
+    parts = [f"{result.runs:,} of {result.planned:,} runs in virtual time"]
     leaders = result.reached.get("leaders", 0)
     shows_leaders = not result.scope or {"ElectionSafety", "messages"} & result.scope.checks.keys()
     if leaders or shows_leaders:
@@ -152,13 +153,13 @@ def _caveats(outcome: ThreadedOutcome) -> Iterator[Row]:
             yield from note_rows(notes_on_left_out({*FAULTS, *outcome.target.disk_faults}, ()))
     elif outcome.causes and result.search.stop_at_first:
         yield FIRST_ONLY
-    elif result.runs < result.search.runs and not result.inconclusive_reasons:
+    elif result.runs < result.planned and not result.inconclusive_reasons:
         yield "limits", "the runs were slow, so the check ended early; there may be worse findings"
 
 
 def _describe_sample(result: ThreadedResult) -> str:
     search = result.search
-    planned = search.runs - search.scenes
+    planned = search.runs - round_length(search.scenes)
     usual = WORLD_RUNS["quick"]
     if search.scenes and planned < usual:
         return f"only {planned / usual:.0%} of the usual random runs (quick_share)"

@@ -20,6 +20,7 @@ from model_check.support.advice import Advice
 from model_check.world.judges.notes import LeftOut
 from model_check.world.judges.scope import FIGURE_3, CheckScope
 from model_check.world.judges.story import time_text
+from model_check.world.search import ThreadedResult
 
 _SOURCES_OF_DIFFERENCE = (
     "Look for the use of a pointer's address, a process id, a path, or a file that outlasts a run"
@@ -97,6 +98,7 @@ def scope_caveats(outcome: ThreadedOutcome) -> Iterator[Row]:
     if is_pass_like:
         yield from (("judges", _describe_judge(*it)) for it in judges_of(scope).items())
         yield "controls", describe_noticed(work.result.controls)
+        yield from _scene_rows(work.result)
         if scope.limits:
             yield "varied", _describe_limits(scope.limits)
     elif work.wire_doubt:
@@ -113,6 +115,24 @@ def scope_caveats(outcome: ThreadedOutcome) -> Iterator[Row]:
         yield "allowed", f"as harmless, but not by --profile strict: {behaviours}"
     if scope.repeated and not (scope.differences or outcome.causes):
         yield "repeats", f"{count(scope.repeated, 'run')} made twice, with the same result"
+
+
+def _scene_rows(result: ThreadedResult) -> Iterator[Row]:
+    """Yield the goals that the runs have reached and missed, and how large they were."""
+    scenes = result.scenes
+    if not (scenes and result.scope):
+        return
+    missed = [scene.goal for scene, runs in scenes.items() if not runs]
+    yield "scenes", f"{len(scenes) - len(missed)} of {len(scenes)} have reached their goals"
+    yield "not reached", "; ".join(missed)
+    sizes = result.scope.sizes
+    parts = [
+        f"{count(sizes.writes, 'write')} in a run",
+        f"{sizes.missed:,} during an outage",
+        f"{sizes.backlog:,} waiting at once",
+        f"a command of {count(sizes.command_bytes, 'byte')}",
+    ]
+    yield "largest", ", ".join(parts)
 
 
 def warning_rows(outcome: ThreadedOutcome) -> Iterator[Row]:

@@ -1,0 +1,171 @@
+// This file has the scenes in which servers catch up, from the leader or from their own files. That is
+// where batches, pages, segments and queues fill up, so these runs are the large ones.
+
+package main
+
+import (
+	"slices"
+	"time"
+
+	"raftref/goroutines/protocol"
+)
+
+// catchUp lets a follower miss some work of the clients, and may disturb it while it catches up. It
+// returns that follower once it has the latest entry.
+func (p *planner) catchUp(work func()) *server {
+	w, s := p.w, p.anyOf(p.followers())
+	apart := p.separate(s)
+	work()
+	if p.Chance(0.4) {
+		p.restart(p.anyCrash(), s)
+	}
+	p.dropQueued(p.leader, s)
+	p.end(apart)
+	since, stores := p.tick, 1+p.Intn(int(p.Pick(2, 6, 20)))
+	if choice := p.Intn(6); choice < 3 {
+		for ; stores > 0 && p.until(ifElse(since == p.tick, w.unit, w.unit/5), func() bool { return p.of(s).stored.tick > since }); stores-- {
+			since = p.of(s).stored.tick
+		}
+		switch choice {
+		case 0:
+			p.restart(p.anyCrash(), s)
+		case 1:
+			p.dropQueued(p.leader, s)
+		default:
+			p.stage(item{Kind: partition, Servers: ids(p.leader), Lasts: 3 * w.unit / 2})
+			w.runFor(w.unit)
+		}
+	}
+	if p.awaitUpToDate(s) {
+		w.reach(catchUpScene)
+	}
+	return s
+}
+
+// missSnapshot deletes a key that the follower has, if keys can be deleted, among enough entries for a
+// snapshot. That must replace its state, and must not bring back the key at a restart.
+func (p *planner) missSnapshot() {
+	w, write := p.w, p.commit()
+	if write == nil {
+		return
+	}
+	p.runLoad(loadClients, w.unit) // which puts the key into a snapshot
+	p.settle()
+	s := p.catchUp(func() {
+		if w.mayUse(protocol.Delete) {
+			p.call(p.leader, atOnce, item{Kind: protocol.Delete, Key: write.key})
+			p.awaitAnswers(p.leader)
+		}
+		p.runLoad(int(p.Pick(30, 30, 130)), 2*w.unit)
+		// One of the adapter's further calls may take a snapshot.
+		if p.leader.offers(protocol.Call) {
+			p.callAny(p.leader)
+		}
+	})
+	if p.audit(s, write.key); w.mayRestart() && p.Chance(0.5) {
+		p.restart(p.anyCrash(), s)
+		p.audit(s, write.key)
+	}
+}
+
+// missThousands lets the follower miss more entries than a batch, a queue or a segment usually has.
+func (p *planner) missThousands() {
+	s := p.catchUp(func() { p.runLoad(int(p.Pick(1100, 1100, 2200)), longestLoad*p.w.unit) })
+	if p.Chance(0.5) {
+		p.restart(p.anyCrash(), s)
+	}
+	p.audit(s)
+}
+
+// crashBehind lets a slow state machine fall far behind the commits, and crashes its server on the way.
+func (p *planner) crashBehind() {
+	const entries = 1600
+	w, s := p.w, p.anyOf(p.followers())
+	life, before := s.life, s.life.applications
+	p.stage(item{Kind: slowApply, Servers: ids(s), Lasts: longestLoad * w.unit, Latency: 3 * w.scaled(usualRoundTrip)})
+	p.runLoad(entries, longestLoad*w.unit)
+	p.stage(item{Kind: slowApply, Servers: ids(s), Lasts: longestLoad * w.unit, Latency: w.scaled(usualRoundTrip) / 10})
+	applied := life.applications + p.Intn(max(1, before+entries-life.applications))
+	p.until(longestLoad*w.unit, func() bool { return s.life != life || life.applications >= applied })
+	p.restart(ifElse(p.Chance(0.7), kill, p.hardCrash()), s)
+	p.stage(item{Kind: slowApply, Servers: ids(s)})
+	if p.awaitUpToDate(s) {
+		w.reach(catchUpScene)
+	}
+}
+
+// missCommands lets the follower miss commands of these sizes in bytes. It then needs them all at once,
+// as entries or in a snapshot. At last all servers load them from their disks.
+func (p *planner) missCommands(sizes ...int) {
+	p.catchUp(func() {
+		for _, size := range sizes {
+			p.writeLarge(p.leader, size)
+			p.awaitAnswers(p.leader)
+		}
+	})
+	// A restart could drop an entry that has stopped the cluster.
+	if p.awaitCommit(p.offer(p.leader), p.w.unit) && p.w.mayRestart() {
+		p.restart(kill, p.w.servers...)
+	}
+}
+
+// missState makes a snapshot above gRPC's limit of 4 MiB for a message, by commands that few Rafts refuse.
+func (p *planner) missState() {
+	p.missCommands(slices.Repeat([]int{450 << 10}, p.w.settings.SnapshotThreshold)...)
+}
+
+// delaySnapshot lets a follower need a snapshot, and holds the first snapshot back. The leader may send
+// another, and further entries, before the first arrives; see seeSnapshot.
+func (p *planner) delaySnapshot() {
+	w, s := p.w, p.anyOf(p.followers())
+	apart := p.separate(s)
+	p.runLoad(30, 2*w.unit/5)
+	p.dropQueued(p.leader, s)
+	p.stage(item{Kind: lateSnapshot, Servers: ids(s), Latency: 4 * w.unit})
+	p.end(apart)
+	for range 5 {
+		w.runFor(w.unit)
+		p.write(p.leader, atOnce)
+	}
+}
+
+// restartAll lets the servers gather files over several lives, such as segments and snapshots.
+func (p *planner) restartAll() {
+	for range 2 {
+		p.runLoad(int(p.Pick(3, 10, 10, 40)), p.w.unit)
+		if !p.restart(ifElse(p.Chance(0.7), kill, p.hardCrash()), p.w.servers...) || !p.settle() {
+			return
+		}
+	}
+	p.w.reach(manyLivesScene)
+}
+
+// meetChoices has all the choices that Linux leaves open. A command that no send can carry may just be
+// dropped. So the first ones overfill a buffer only together.
+func (p *planner) meetChoices() {
+	if p.w.mayRestart() {
+		p.restartAll()
+	}
+	if p.w.mayPad() && len(p.followers()) > 1 {
+		p.missCommands(append(slices.Repeat([]int{5 << 10}, 8), 200<<10)...)
+	}
+}
+
+// loseConnections makes the open connections of some servers dead. Each must be replaced by a new one.
+// It does so several times, since a new leader opens connections that the cluster has not had before.
+func (p *planner) loseConnections(servers []*server) {
+	for range len(p.w.servers) + 1 {
+		p.stage(item{Kind: deadConnections, Servers: ids(servers...)})
+		p.serve(2*p.w.unit, workload{clientGap: 0.5})
+	}
+	p.w.reach(deadConnectionsScene)
+}
+
+// keepBusy has no fault. The fault-free phase then counts the servers' connections; see leaks.go.
+func (p *planner) keepBusy() {
+	const timeouts time.Duration = 10
+	before := p.commits
+	if p.serve(timeouts*p.w.unit, workload{clientGap: 1}); p.commits > before {
+		p.w.reach(steadyLoadScene)
+	}
+}

@@ -1,0 +1,292 @@
+// This file has the scenes in which a committed entry hangs by one server. Any two majorities share a
+// server (§5.4 of the paper), and here they share no other: the witness. So the entry is lost if that has
+// not synced it, drops it again, or votes for an outdated log.
+
+package main
+
+import (
+	"slices"
+	"time"
+)
+
+// blackOut cuts the power of all servers at the acknowledgement of a write. The leader returns last, so
+// the followers' disks must have the write. Without a writeback before, a Raft that never syncs would
+// also lose its configuration, and stall instead of showing the loss.
+func (p *planner) blackOut(writesBack bool) {
+	if writesBack && p.hardCrash() == power {
+		p.stage(item{Kind: writeback})
+	}
+	if p.commit() == nil {
+		return
+	}
+	p.stage(item{Kind: p.hardCrash(), Servers: ids(p.leader), Lasts: 3 * p.w.unit})
+	for _, s := range p.followers() {
+		p.stage(item{Kind: p.hardCrash(), Servers: ids(s), Lasts: p.w.unit / 5})
+	}
+	p.w.reach(blackoutScene)
+	p.w.runFor(3 * p.w.unit)
+}
+
+// A bareQuorum is a majority with no server to spare, and the rest of the cluster.
+type bareQuorum struct {
+	holders, rest []*server
+	// witness is the holder that will meet the rest.
+	witness *server
+	// apart has the faults that keep the rest away.
+	apart []*item
+}
+
+// leaveOut separates the rest from a bare quorum around the leader, which commits some entries without it.
+func (p *planner) leaveOut(entries int) (q bareQuorum) {
+	q.holders, q.rest = p.split(nil, p.leader)
+	q.witness, q.apart = q.holders[1], []*item{p.separate(q.rest...)}
+	if entries > 0 {
+		p.runLoad(entries, 2*p.w.unit)
+	}
+	return q
+}
+
+// replaceLeader gives the leader a minority and entries that are never committed, and lets the others
+// elect a successor. The result has no holders if they do not.
+func (p *planner) replaceLeader(appendAlone func()) (q bareQuorum) {
+	holders, rest := p.split(p.leader, p.anyOf(p.followers()))
+	q.rest, q.apart = rest, []*item{p.separate(rest...)}
+	appendAlone()
+	if p.commitAmong(holders) != nil {
+		q.holders, q.witness = holders, p.anyOf(without(holders, p.leader))
+	}
+	return q
+}
+
+// pileUp gives the leader writes that all wait at once, and returns the first. The longer backlogs are
+// beyond the usual sizes of batches.
+func (p *planner) pileUp(count int) *trackedWrite {
+	first := p.offer(p.leader)
+	if first == nil {
+		return nil
+	}
+	p.until(p.w.unit/10, func() bool { return p.holds(p.leader, first) })
+	if count > 1 {
+		p.beginLoad(item{Count: count - 1, Clients: count - 1, Lasts: p.w.unit})
+		p.w.runFor(p.electionTime())
+	}
+	return first
+}
+
+// passOn takes the other holders away, lets the witness crash, and leaves the election to it and the rest.
+func (p *planner) passOn(q bareQuorum, write *trackedWrite, crash string) {
+	if write == nil {
+		return
+	}
+	p.separate(without(q.holders, q.witness)...)
+	if q.witness == p.leader {
+		p.dropQueued(p.leader, q.rest...)
+	}
+	p.readEach(q.rest, write)
+	if !p.restart(crash, q.witness) {
+		return
+	}
+	p.end(q.apart...)
+	if p.commitAmong(append(q.rest, q.witness)) != nil {
+		p.w.reach(bareQuorumScene)
+		p.readEach([]*server{p.leader}, write)
+		p.awaitAnswers(p.leader)
+	}
+}
+
+// crashWitness is passOn at the acknowledgement. The witness is a follower, or the leader itself.
+func (p *planner) crashWitness(isLeader bool) {
+	q := p.leaveOut(p.drawLag())
+	write := p.commitAmong(q.holders)
+	if q.witness = p.anyOf(without(q.holders, p.leader)); isLeader {
+		q.witness = p.leader
+	}
+	p.passOn(q, write, ifElse(p.Chance(0.8), p.hardCrash(), p.anyCrash()))
+}
+
+// drawLag returns the number of further entries by which a follower lags.
+func (p *planner) drawLag() int { return int(p.Pick(0, 0, 0, 2, 20, 70)) }
+
+// askWitness lets an outdated server stand first. Meanwhile the witness still hears its leader, so its own
+// timer does not run out.
+func (p *planner) askWitness(q bareQuorum) {
+	write := p.commitAmong(q.holders)
+	if write == nil {
+		return
+	}
+	q.witness = p.anyOf(without(q.holders, p.leader))
+	others := without(q.holders, q.witness)
+	p.holdAll(others, q.rest...)
+	p.holdAll(q.rest, others...)
+	p.end(q.apart...)
+	// A deposed leader first hears of the next term, and stores that.
+	p.w.runFor(p.w.unit / 4)
+	since := p.tick
+	p.untilOne(2*p.w.unit, q.rest, func(s *server) bool { return p.link(s, q.witness).sent > since && p.of(s).called > since })
+	p.passOn(q, write, noCrash)
+}
+
+// meetDeposedLeader lets the requests of a deposed leader reach the witness, which may have restarted.
+func (p *planner) meetDeposedLeader() {
+	old := p.leader
+	q := p.replaceLeader(func() { p.pileUp(int(p.Pick(1, 3, 6))) })
+	if q.holders == nil {
+		return
+	}
+	p.passOn(q, p.commitAmong(q.holders), ifElse(p.Chance(0.5), p.anyCrash(), noCrash))
+	p.audit(old)
+}
+
+// overtakeRequest lets a request of the leader reach the witness after those with later entries.
+func (p *planner) overtakeRequest() {
+	w, leader, q := p.w, p.leader, p.leaveOut(0)
+	latency := time.Duration(p.Pick(0.15, 0.3, 0.3, 0.45) * float64(w.unit))
+	p.stage(item{Kind: latePacket, Servers: ids(leader, q.witness), Latency: latency})
+	since, end := p.tick, now()+latency+w.unit/20
+	isOvertaken := func() bool { return p.link(leader, q.witness).overtaken > since }
+	var last *trackedWrite
+	for range 3 {
+		write := p.offer(leader)
+		if p.until(latency/4, func() bool { return p.isCommitted(write) }) || last == nil {
+			last = write
+		}
+	}
+	if p.until(end-now(), isOvertaken); !p.isCommitted(last) {
+		last = p.commitAmong(q.holders)
+	}
+	if q.witness != p.leader {
+		p.letArrive()
+		p.passOn(q, last, noCrash)
+	}
+}
+
+// readEarly lets the witness store a write, and never hear of its commit. It then wins an election, and
+// gets reads until it has committed in its own term (§8 of the paper). Its voters lag, so they confirm its
+// term before they store an entry of that term.
+func (p *planner) readEarly(holdsAtOnce bool, lag int) {
+	w, leader, q := p.w, p.leader, p.leaveOut(lag)
+	s, voters := q.witness, q.rest
+	write := p.offer(leader)
+	if write == nil || !p.until(w.unit/2, func() bool { return p.holds(s, write) }) {
+		return
+	}
+	// A transport that needs more of the leader's packets for the reply is stopped only at the answer.
+	if holdsAtOnce {
+		p.holdUp(leader, s)
+	}
+	stored := p.tick
+	p.until(w.unit/2, func() bool { return p.link(s, leader).heard > stored })
+	replied := p.tick
+	if !p.awaitCommit(write, w.unit/2) {
+		return
+	}
+	p.separate(without(q.holders, s)...)
+	lacksCommit := p.link(leader, s).heard < replied
+	if p.Chance(0.25) {
+		p.restart(p.anyCrash(), s)
+	}
+	if w.storesState() && p.Chance(0.4) {
+		p.stage(item{Kind: slowDisk, Servers: ids(ifElse(p.Chance(0.7), voters, []*server{s})...), Lasts: 3 * w.unit, Latency: w.unit / 15})
+	}
+	p.end(q.apart...)
+	if p.awaitWinner(6*w.unit, s) == nil || !p.awaitVotes(s) {
+		return
+	}
+	// A leader may take reads only after some step, so one follows each reply.
+	for range 5 {
+		p.readEach([]*server{s}, write)
+		since := p.tick
+		if p.untilOne(w.unit/3, voters, func(voter *server) bool { return p.link(voter, s).arrived.tick > since }) == nil {
+			break
+		}
+		p.letArrive()
+	}
+	p.readEach(voters, write)
+	p.awaitAnswers(s)
+	if p.leader = s; p.commitAmong(append(voters, s)) != nil && p.leader == s && lacksCommit {
+		w.reach(earlyReadScene)
+	}
+}
+
+// passOnOldEntries is Figure 8 of the paper. A leader appends entries alone, and so does its successor. The
+// first returns, and gets its oldest entries to a majority, but none of its new term. The second then
+// returns too, and overwrites them. A Raft with a no-op sends that along, unless the batch is full.
+func (p *planner) passOnOldEntries(backlog int) {
+	w, first, others := p.w, p.leader, p.followers()
+	apart := p.separate(first)
+	old := p.pileUp(backlog)
+	if p.w.mayPad() && backlog < 10 && p.Chance(0.3) { // a batch may be limited by its bytes
+		for range 3 {
+			p.writeLarge(first, int(p.Pick(40<<10, 600<<10)))
+		}
+	}
+	second := p.awaitWinner(4*w.unit, others...)
+	if old == nil || second == nil {
+		return
+	}
+	voters := p.votersOf(second, p.of(second).initiative.tick)
+	p.untilAll(w.unit/5, voters, func(voter *server) bool { return p.link(voter, second).sent > p.link(second, voter).followed })
+	hidden := []*item{p.holdUp(second, without(p.members(), second)...)}
+	p.awaitVotes(second)
+	for range 3 {
+		p.write(second, atOnce)
+	}
+	w.runFor(p.electionTime())
+	helpers, _ := p.drawFrom(without(others, second), len(p.members())/2)
+	hidden = append(hidden, p.separate(append(slices.Clone(helpers), first)...))
+	p.dropQueued(first, helpers...)
+	p.end(apart)
+	if p.awaitWinner(5*w.unit, first) == nil {
+		return
+	}
+	p.awaitVotes(first)
+	old = p.track(first, old.key, old.value) // only its arrivals from now on count
+	if !p.forEachWhen(w.unit, helpers, func(s *server) bool { return p.holds(s, old) }, func(s *server) { p.holdUp(first, s) }) {
+		return
+	}
+	p.readEach([]*server{first}, old)
+	w.runFor(w.unit / 5)
+	p.separate(first)
+	p.end(hidden...)
+	if write := p.commitAmong(others); write != nil {
+		w.reach(figure8Scene)
+		p.audit(first, old.key)
+	}
+}
+
+// loseMinority takes the largest minority away by a lasting fault, until the others have committed
+// without it; see majority.go. With the leader first, number selects consecutive members.
+func (p *planner) loseMinority(number int, kind string) {
+	w, members := p.w, append([]*server{p.leader}, p.followers()...)
+	size := (len(members) - 1) / 2
+	lost := slices.Concat(members, members)[number*size:][:size]
+	switch {
+	case kind == slowDisk: // a call that waits for this disk times out
+		p.stage(item{Kind: kind, Servers: ids(lost...), IsLasting: true, Latency: 2 * callTimeout * w.unit})
+	case kind == freeze || kind == kill && w.mayRestart():
+		for _, s := range lost {
+			p.stage(item{Kind: kind, Servers: ids(s), IsLasting: true})
+		}
+	default:
+		p.stage(item{Kind: partition, Servers: ids(lost...), IsLasting: true})
+	}
+	p.write(p.leader, justAfter)
+	if number != leadersMinority { // the leader's queues and windows for the lost servers fill up
+		p.runLoad(3*loadClients, 3*w.unit)
+	}
+	if kind == freeze {
+		p.awaitNoAnswer(lost)
+	}
+	w.runFor(w.unit / 10)
+}
+
+// awaitNoAnswer lets the others call servers that stand still for a long time, on old connections and
+// then on new ones. Their hosts accept those, so only a deadline ends a call.
+func (p *planner) awaitNoAnswer(frozen []*server) {
+	for round := range 8 {
+		if round == 2 {
+			p.dropQueued(frozen[0], p.w.those(func(s *server) bool { return s.loss == "" })...)
+		}
+		p.serve(p.w.unit, workload{clientGap: 0.3})
+	}
+}
