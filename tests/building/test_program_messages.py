@@ -1,5 +1,6 @@
 """A program's adapter reads its servers' traffic as a file, and yields Raft's messages."""
 
+import json
 import re
 import struct
 import threading
@@ -7,9 +8,10 @@ from random import Random
 
 import pytest
 
+from model_check.world.judges.messages import judge_messages
 from raft_ref.program import Program
 from raft_ref.program.decoder import Decoder
-from raft_ref.program.messages import read_message
+from raft_ref.program.messages import FIELDS, read_message
 from raft_ref.program.mistakes import described
 from raft_ref.program.values import AdapterMistake
 
@@ -122,3 +124,25 @@ def test_a_wrong_decoder_is_named(method, problem, monkeypatch, request):
 def test_a_wrong_message_is_named(message, problem):
     with pytest.raises(AdapterMistake, match=problem):
         read_message(message)
+
+
+def test_the_check_of_the_wire_understands_every_field(tmp_path):
+    lines = [{"e": "up", "server": it, "life": it} for it in (1, 2)]
+    given = {"entries": [(1, "v0001")], "vote_granted": True, "success": True, "done": True}
+    given |= dict.fromkeys(("term", "match_index", "last_included_index", "last_included_term"), 1)
+
+    def fields(kind):
+        names = FIELDS[kind].needed + FIELDS[kind].optional
+        message = read_message({"kind": kind} | {name: given.get(name, 0) for name in names})
+        return {name: message[name] for name in names}
+
+    kinds = "PreVote", "RequestVote", "AppendEntries", "InstallSnapshot", "TimeoutNow"
+    for at, kind in enumerate(kinds, 1):
+        lines.append({"e": "send", "id": at, "life": 1, "to": 2, "method": kind, "v": fields(kind)})
+        lines.append({"e": "deliver", "id": at, "call": at, "life": 2})
+        if f"{kind}Reply" in FIELDS:
+            lines.append({"e": "handled", "call": at, "v": fields(f"{kind}Reply")})
+            lines.append({"e": "return", "call": at})
+    (wire := tmp_path / "wire").write_text("".join(f"{json.dumps(it)}\n" for it in lines))
+    judged = judge_messages(wire, [], frozenset(), ())
+    assert (judged.obstacle, judged.findings, judged.has_snapshots) == ("", [], True)

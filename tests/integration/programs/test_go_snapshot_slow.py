@@ -1,4 +1,7 @@
-"""A correct server in Go passes, although its ``io.CopyN`` of a snapshot is a ``splice``."""
+"""A correct server in Go passes, although its ``io.CopyN`` of a snapshot is a ``splice``.
+
+Its state has all parts, so this also judges polled logs that are compacted.
+"""
 
 from pathlib import Path
 

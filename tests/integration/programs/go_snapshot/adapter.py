@@ -49,5 +49,5 @@ class Store(Program):
         return self.ask(Kind="client", Key=key) or None
 
     def state(self):
-        term, role, commit = self.ask(Kind="state").split()
-        return State(int(term), role, int(commit))
+        term, role, commit, vote, log, first = json.loads(self.ask(Kind="state"))
+        return State(term, role, commit, vote, log or [], first, applied=commit)
