@@ -148,8 +148,8 @@ type tappedStream struct {
 	dialer, acceptor int
 }
 
-func (t tap) Open(dialer, acceptor int) network.Stream {
-	return tappedStream{t.w.recorder.Open(dialer, acceptor), t.w, dialer, acceptor}
+func (t tap) Open(r network.Route) network.Stream {
+	return tappedStream{t.w.recorder.Open(r), t.w, r.Dialer, r.Acceptor}
 }
 
 func (t tappedStream) Sent(isReply bool, life int, data []byte) (arrived func(life int), isVote bool) {
