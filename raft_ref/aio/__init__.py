@@ -14,6 +14,7 @@ Importing this package patches nothing. From the top down:
 - `files` gives each server a file system of its own.
 - `disk_faults` lets their calls fail, and `unsynced` and `damage` say what a crash leaves.
 - `choices` settles what Linux leaves open, such as the order of a directory.
+- `limits` draws the sizes that the user's class leaves open, such as that of a batch.
 - `loop` is the event loop, and `server` the class that the user writes.
 
 The other modules each serve one of these:

@@ -11,6 +11,7 @@ from itertools import pairwise
 from typing import Any, NamedTuple
 
 from raft_ref.adapter import Json, Unsupported
+from raft_ref.aio.limits import chosen_limits
 from raft_ref.aio.traits import Traits
 
 LARGEST_BUFFER = 4 << 20
@@ -38,6 +39,8 @@ class Choices(NamedTuple):
     order: str = UNCHOSEN
     has_short_reads: bool = False
     send_buffer: int = LARGEST_BUFFER
+    limits: tuple[tuple[str, int], ...] = ()
+    """The drawn values of the Raft's own `limits`."""
 
     @classmethod
     def of(cls, options: Mapping[str, str]) -> Choices:
@@ -50,7 +53,8 @@ class Choices(NamedTuple):
         for option, value in chosen.items():
             if value not in _VALUES[option]:
                 raise Unsupported(f"{option} is {value!r}: give {' or '.join(_VALUES[option])}")
-        return cls(chosen[_ORDER], chosen[_READS] == "true", int(chosen[_BUFFER]))
+        limits = chosen_limits(options)
+        return cls(chosen[_ORDER], chosen[_READS] == "true", int(chosen[_BUFFER]), limits)
 
     def ordered[Entry](
         self, entries: Iterable[Entry], name_of: Callable[[Entry], Any], server: int

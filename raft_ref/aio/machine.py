@@ -24,6 +24,7 @@ from raft_ref.aio.choices import Choices
 from raft_ref.aio.disk_faults import DiskFaults
 from raft_ref.aio.errors import trace_denials
 from raft_ref.aio.files import Files
+from raft_ref.aio.limits import Limits
 from raft_ref.aio.loop import WallClock
 from raft_ref.aio.losses import PowerLoss, lose
 from raft_ref.aio.messages import VOTE, Message
@@ -99,6 +100,7 @@ class Machine:
         server.options = setup.options
         server.disk = disk
         server._threshold = self._threshold
+        server._limits = Limits(setup.traits, self._choices.limits)
         self._starts += 1
         self.process = Process(server, self.files, setup.traits, self._tokens, now)
         self.process.loop.wall_clock = self._wall_clock

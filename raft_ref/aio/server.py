@@ -17,6 +17,7 @@ from types import ModuleType
 from typing import Any, ClassVar, NamedTuple, NoReturn
 
 from raft_ref.aio.errors import CallFailed, is_installed, is_ours, refuse
+from raft_ref.aio.limits import Limits
 from raft_ref.aio.loop import running, stop_if_faulty
 
 
@@ -140,6 +141,7 @@ class Server(ABC):
     _note_applied: Callable[[object], None]
     _member: Member
     _threshold: int
+    _limits: Limits
     _has_read_threshold = False
 
     def propose(self, command: str) -> Any:
@@ -184,6 +186,12 @@ class Server(ABC):
         between runs and between servers, since any one value hides bugs."""
         self._has_read_threshold = True
         return self._threshold
+
+    def limit(self, name: str, least: int, usual: int) -> int:
+        """Return a number from ``least`` to ``usual`` for a limit of the Raft, such as the size of
+        a batch, segment, page or queue. It differs between runs, so that short runs cross it, and
+        is the same at all servers. Call this in `start`."""
+        return self._limits.value(name, least, usual)
 
     def report_applied(self, command: object) -> None:
         """Call this with each command or entry that the Raft applies. Unlike a dict in

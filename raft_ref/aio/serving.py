@@ -18,6 +18,7 @@ from contextlib import suppress
 from functools import cache
 
 from raft_ref import adapter
+from raft_ref.aio import limits
 from raft_ref.aio.adapter import AsyncioAdapter
 from raft_ref.aio.calibration import calibrate
 from raft_ref.aio.choices import OPTIONS, Choices, settings_for
@@ -141,7 +142,12 @@ class _Starter:
     def settings(self, nodes: list[int], options: dict[str, str]) -> list[adapter.Json]:
         """The settings that the Raft has met in the trial."""
         traits = self._setup(nodes, options).traits
-        return [*[_THRESHOLD] * traits.reads_threshold, *settings_for(traits, self._type.without)]
+        thresholds = [_THRESHOLD] * traits.reads_threshold
+        return [
+            *thresholds,
+            *limits.settings_for(traits),
+            *settings_for(traits, self._type.without),
+        ]
 
     def _setup(self, nodes: list[int], options: dict[str, str]) -> Setup:
         """The calibrated setup, which the runs with drawn settings share."""
@@ -150,6 +156,7 @@ class _Starter:
             name: value
             for name, value in options.items()
             if name not in drawn and (name, value) != ("settings", "default")
+            if not name.startswith(limits.PREFIX)
         }
         if not self._setups:
             with suppress(Refused):

@@ -124,6 +124,8 @@ class Traits:
     writes_files: bool = False
     lists_directories: bool = False
     reads_threshold: bool = False
+    limits: dict[str, tuple[int, int]] = field(default_factory=dict)
+    """The least and the usual value of each `Server.limit`, by its name."""
     compacts_unasked: bool = False
     agreeing_codes: set[tuple[str, int]] = field(default_factory=set)
     """The numbers with which replies have agreed, each with the kind of its request."""
