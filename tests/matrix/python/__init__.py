@@ -1,0 +1,1 @@
+"""The Python half of the matrix: one key-value Raft, `kvraft`, in a stepped and an asyncio host."""
