@@ -98,6 +98,14 @@ class Adequacy:
         """The sentence that names the `allowed` properties; empty if there are none."""
         return _describe(self.allowed)
 
+    def along_with(self, other: Adequacy) -> Adequacy:
+        """Return the lacks of both. The remedy is this one's, unless it has nothing to remedy."""
+        return Adequacy(
+            {**other.untested, **self.untested},
+            {**other.allowed, **self.allowed},
+            self.remedy if self.untested else other.remedy,
+        )
+
 
 def adequacy(
     needs: Needs,

@@ -32,7 +32,7 @@ from model_check.cli.output import show_table, write_json
 from model_check.cli.status_line import STARTING, live_status
 from model_check.output.text import WIDTH
 from model_check.plan.adapter.subject import AdapterSubject, adapter_subject
-from model_check.plan.search import GuidedRuns, LargeRuns, RivalRuns, SimulatedRuns
+from model_check.plan.search import DiskRuns, GuidedRuns, LargeRuns, SimulatedRuns
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.stepped.protocol.cluster import Adapter
@@ -147,6 +147,6 @@ def _trial(
             if trial.is_over:
                 break
             # The other kinds explore, or follow stored runs and fixed scenarios.
-            if isinstance(search, GuidedRuns | LargeRuns | RivalRuns | SimulatedRuns):
+            if isinstance(search, GuidedRuns | LargeRuns | DiskRuns | SimulatedRuns):
                 trial.take(subject.searches.random_search(search, trial.check))
         return trial.result(subject.seed, simulates=simulates)

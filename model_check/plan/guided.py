@@ -19,22 +19,18 @@ from model_check.findings.signature import Signature
 from model_check.plan.aged import OldClusterSearch
 from model_check.plan.results import SearchFinding, SearchResult
 from model_check.plan.search import (
-    ClientRuns,
     DiskRuns,
     OldClusterRuns,
     PlannedSearch,
     RandomRuns,
-    RivalRuns,
     SceneRuns,
     strata_of,
 )
 from model_check.plan.subject import Subject
 from model_check.simulator.failures import TOO_MANY, is_known
-from model_check.simulator.guided.clients import ClientSearch
 from model_check.simulator.guided.continuing import ContinuingSearch
 from model_check.simulator.guided.disks import DiskSearch
-from model_check.simulator.guided.guarantees import GuaranteeSearch
-from model_check.simulator.guided.rivals import RivalSearch
+from model_check.simulator.guided.scenes import SceneSearch
 from model_check.simulator.guided.search import GuidedSearch, SearchCoverage
 from model_check.simulator.run import Run
 from model_check.simulator.servers import RoutedMessage, Servers
@@ -92,12 +88,9 @@ class GuidedSearchRunner[CounterexampleT, MessageT: RoutedMessage]:
         if isinstance(self._search, OldClusterRuns):
             return self.result_of(OldClusterSearch(*given, self._subject.features), goes_on=goes_on)
         if isinstance(self._search, SceneRuns):
-            return self.result_of(GuaranteeSearch(*given), goes_on=goes_on)
+            return self.result_of(SceneSearch(*given, self._search.choice), goes_on=goes_on)
         if isinstance(self._search, DiskRuns):
             return self.result_of(DiskSearch(*given), goes_on=goes_on)
-        if isinstance(self._search, RivalRuns):
-            scripted = ClientSearch if isinstance(self._search, ClientRuns) else RivalSearch
-            return self.result_of(scripted(*given), goes_on=goes_on)
         # Accepted and old violations must not end the search.
         if goes_on or self._subject.baseline or self._subject.base:
             return self.result_of(ContinuingSearch(*given), goes_on=goes_on)

@@ -25,9 +25,9 @@ from model_check.plan.large import large
 from model_check.plan.membership import OF_MEMBERSHIP
 from model_check.plan.runs import (
     AGED,
+    BACKLOGS,
     LASTING,
     PLAYS,
-    RIVALS,
     SCENES,
     guided,
     is_replaced_by_simulations,
@@ -36,6 +36,7 @@ from model_check.plan.runs import (
 from model_check.plan.search import (
     DEPTHS,
     Depth,
+    DiskRuns,
     ExhaustiveSearch,
     LargeRuns,
     LastingFaultRuns,
@@ -43,10 +44,10 @@ from model_check.plan.search import (
     PlannedSearch,
     PlayedSchedules,
     RandomRuns,
-    RivalRuns,
     SceneRuns,
     SimulatedRuns,
     SubjectKind,
+    is_thorough,
     simulates_quorums,
 )
 from model_check.raft.bounds import Bounds
@@ -69,10 +70,10 @@ def _ordered(*searches: PlannedSearch) -> tuple[PlannedSearch, ...]:
         match search:
             case PlayedSchedules():
                 return 0
-            case ExhaustiveSearch(is_compiled=False) | SceneRuns():
+            case ExhaustiveSearch(is_compiled=False):
                 return 1
             case RandomRuns():
-                return 2
+                return 1 if is_thorough(search) else 2
             case _:
                 return 3
 
@@ -146,12 +147,12 @@ SEARCHES: Mapping[SubjectKind, tuple[PlannedSearch, ...]] = {
     "core": _ordered(*_FOR_CORES, *AGED, *guided("core"), *large("core"), *covering(_FOR_CORES)),
     "adapter": _ordered(
         *PLAYS,
-        SCENES,
+        *SCENES,
         *map(_limited, _FOR_ADAPTERS),
         *AGED,
-        RIVALS,
         *guided("adapter"),
         *large("adapter"),
+        *BACKLOGS,
         *LASTING,
     ),
 }
@@ -210,7 +211,9 @@ def with_servers(searches: Sequence[PlannedSearch], servers: int) -> tuple[Plann
                 return search.bounds.servers == usual and search.kinds not in played
             case ExhaustiveSearch() | OldClusterRuns():
                 return False
-            case LargeRuns() | LastingFaultRuns() | RivalRuns():
+            case SceneRuns() if is_thorough(search):  # the control runs follow it
+                return True
+            case LargeRuns() | LastingFaultRuns() | SceneRuns() | DiskRuns():
                 return servers >= usual  # a server must fall behind while a majority goes on
             case _:
                 return True
@@ -231,7 +234,7 @@ def with_servers(searches: Sequence[PlannedSearch], servers: int) -> tuple[Plann
 
 def with_scenes(
     searches: Sequence[PlannedSearch],
-    scenes: Sequence[RivalRuns],
+    scenes: Sequence[RandomRuns],
     depth: Depth,
     fixed_servers: int | None,
 ) -> tuple[PlannedSearch, ...]:

@@ -81,7 +81,7 @@ class CoveragePart(ReportPart, frozen=True, kw_only=True):
     custom_events: Mapping[str, Count] | UnsetType = UNSET
     """How often guided runs have caused each event that the adapter declares itself."""
     scenes: Mapping[str, bool] | UnsetType = UNSET
-    """The situations that scenes aim at, and whether each was brought about."""
+    """The scenes that were played, and whether some run has shown the goal of each."""
     healed: Count = 0
     """The number of fault-free phases, at the end of runs, in which the cluster fully recovered."""
     undecided_healing: Mapping[str, Count] = {}

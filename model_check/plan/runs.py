@@ -9,7 +9,6 @@ from collections.abc import Iterator, Mapping, Sequence
 from itertools import cycle
 
 from model_check.plan.search import (
-    ClientRuns,
     Depth,
     DiskRuns,
     GuidedRuns,
@@ -17,12 +16,12 @@ from model_check.plan.search import (
     OldClusterRuns,
     PlannedSearch,
     PlayedSchedules,
-    RivalRuns,
     SceneRuns,
     SimulatedRuns,
     SubjectKind,
 )
 from model_check.raft.bounds import Bounds
+from model_check.simulator.guided.scenes import SceneChoice
 
 PLAYS = (
     PlayedSchedules(
@@ -94,33 +93,74 @@ AGED = tuple(
 )
 """The searches that follow the mutants' runs at terms and indexes that are about to overflow."""
 
-SCENES = SceneRuns(
-    "scenes", "a breach of Raft's own guarantees", Bounds(), steps=1_000, depth="quick"
+SCENES = (
+    SceneRuns(
+        "scenes",
+        "the classic bugs, by every way to their situations",
+        Bounds(),
+        steps=3_000,
+        depth="quick",
+        choice=SceneChoice(is_thorough=True),
+    ),
+    SceneRuns(
+        "scenes-of-five", "the same, on five servers", Bounds(servers=5), steps=1_400, depth="quick"
+    ),
+    SceneRuns(
+        "scenes-of-four",
+        "half of the servers that count as a majority",
+        Bounds(servers=4),
+        steps=50,
+        depth="quick",
+        choice=SceneChoice(only=("even-split",)),
+    ),
+    SceneRuns("more-scenes", "the classic bugs", Bounds(), steps=6_000, depth="standard"),
+    SceneRuns(
+        "more-scenes-of-five", "the classic bugs", Bounds(servers=5), steps=6_000, depth="standard"
+    ),
 )
-"""The search that shows gross bugs at once, and shows that the check can fail."""
+"""The searches that play the scenes. The first shows gross bugs at once, and shows that the check
+can fail."""
 
-RIVALS = RivalRuns(
-    "rivals-of-five",
-    "replies that reach a leader in a later term",
-    Bounds(servers=5),
-    steps=800,
-    depth="quick",
+_BACKLOGS: Sequence[tuple[str, Depth, tuple[str, ...], int]] = (
+    ("long-outage", "quick", ("catch-up",), 1_030),
+    ("backlog", "quick", ("figure-8",), 270),
+    ("long-backlogs", "standard", ("early-read", "overwrite", "figure-8"), 1_030),
 )
-"""The scripted part of the guided searches, on five voters."""
+BACKLOGS = tuple(
+    SceneRuns(
+        name,
+        "limits on batches that the adapter does not expose",
+        Bounds(),
+        steps=2 * backlog * len(scenes),
+        depth=depth,
+        choice=SceneChoice(only=scenes, backlog=backlog),
+    )
+    for name, depth, scenes, backlog in _BACKLOGS
+)
+"""The searches whose scenes have a backlog beyond the batches that production uses."""
 
 # In the next three tables, a row has a search's name, least depth, servers and steps.
 _CLIENTS: Sequence[tuple[str, Depth, int, int]] = (
-    ("clients", "quick", 3, 5_000),
+    ("clients", "quick", 3, 3_000),
     ("clients-of-five", "standard", 5, 10_000),
     ("more-clients", "deep", 3, 100_000),
 )
+_SCENES_OF_CLIENTS = SceneChoice(
+    only=("early-read", "deposed-leader", "catch-up", "late-snapshot", "lost-reply", "many-lives")
+)
 CLIENTS = tuple(
-    ClientRuns(
-        name, "wrong answers and state machines", Bounds(servers=servers), steps=steps, depth=depth
+    SceneRuns(
+        name,
+        "wrong answers and state machines",
+        Bounds(servers=servers),
+        steps=steps,
+        depth=depth,
+        choice=_SCENES_OF_CLIENTS,
     )
     for name, depth, servers, steps in _CLIENTS
 )
-"""The searches that only an adapter with the feature ``key_value`` gets."""
+"""The further plays that only an adapter with the feature ``key_value`` gets. A wrong mechanism
+shows in a value only if several draws coincide."""
 
 _DISKS: Sequence[tuple[str, Depth, int, int]] = (
     ("disk-faults", "quick", 3, 6_000),
@@ -169,6 +209,14 @@ _STEPS: Mapping[SubjectKind, Mapping[Depth, int]] = {
 plan spends more time on explorations."""
 
 
+def _divisor(kind: SubjectKind, depth: Depth, servers: int) -> int:
+    """Return the number by which the steps of a random search on this many servers are divided."""
+    if servers == 1:  # it has few kinds of steps
+        return 5
+    # An even size adds only wrong quorums, at which a scene aims.
+    return 2 if (kind, depth, servers % 2) == ("adapter", "quick", 0) else 1
+
+
 def guided(kind: SubjectKind) -> Iterator[GuidedRuns]:
     """Yield the searches of coverage-guided random runs, which cycle through `_SHAPES`."""
     batches = (
@@ -181,8 +229,7 @@ def guided(kind: SubjectKind) -> Iterator[GuidedRuns]:
             f"random-{number}",
             "anything, in guided random runs",
             Bounds(servers=servers, voters=voters),
-            # A single server has few kinds of steps.
-            steps=steps // 5 if servers == 1 else steps,
+            steps=steps // _divisor(kind, depth, servers),
             depth=depth,
         )
 

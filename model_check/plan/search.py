@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Literal, Self, TypeGuard, get_args
 from model_check.plan.features import features_in
 from model_check.raft.bounds import Bounds
 from model_check.simulator.guided.large import Stratum
+from model_check.simulator.guided.scenes import SceneChoice
 
 if TYPE_CHECKING:
     from model_check.raft.system import RaftAction
@@ -101,22 +102,15 @@ class OldClusterRuns(RandomRuns):
 
 
 @dataclass(frozen=True, kw_only=True)
-class RivalRuns(RandomRuns):
-    """Scripted runs in which leaders replace each other."""
-
-
-@dataclass(frozen=True, kw_only=True)
 class SceneRuns(RandomRuns):
-    """One run for each of Raft's own guarantees, and the control runs. `steps` limits each run."""
+    """Plays of the scenes of `model_check.scenes`. A thorough search may exceed its `steps`, and is
+    followed by the control runs. For a search with a backlog, they are an estimate."""
+
+    choice: SceneChoice = SceneChoice()  # noqa: RUF009 - a tuple
 
 
 @dataclass(frozen=True, kw_only=True)
-class ClientRuns(RivalRuns):
-    """Scripted runs that put the clients of a key-value store at risk."""
-
-
-@dataclass(frozen=True, kw_only=True)
-class DiskRuns(RivalRuns):
+class DiskRuns(RandomRuns):
     """Scripted runs that aim crashes, errors and damage at a server's storage operations."""
 
 
@@ -148,6 +142,11 @@ type PlannedSearch = ExhaustiveSearch | PlayedSchedules | RandomRuns
 def needs_compiled_engine(search: PlannedSearch) -> bool:
     """Return whether ``search`` must wait until the engine is compiled."""
     return isinstance(search, ExhaustiveSearch) and search.is_compiled
+
+
+def is_thorough(search: PlannedSearch) -> bool:
+    """Return whether ``search`` is the one that plays every way to every scene."""
+    return isinstance(search, SceneRuns) and search.choice.is_thorough
 
 
 def simulates_quorums(search: PlannedSearch) -> TypeGuard[SimulatedRuns]:

@@ -22,9 +22,15 @@ from model_check.plan.search import (
     SimulatedRuns,
 )
 
-_EXPONENTS: Mapping[str, float] = {"random-1": 0.5, "random-3": 1.5, "random-4": 1.5}
+_EXPONENTS: Mapping[str, float] = {
+    "random-1": 0.5,
+    "random-3": 1.5,
+    "random-4": 1.5,
+    "random-6": 1.5,
+}
 """The guided searches whose steps shrink by another power of the share than 1. Three servers show
-the most bugs, and the latest. Two and four servers add only wrong quorums, which show at once."""
+the most bugs, and the latest. Two and four servers add only wrong quorums, which show at once.
+The sixth search has three servers again."""
 _GUIDED_SHARE_OF_LIBRARIES = 0.15
 """The share of its guided steps that ``quick`` takes on a shipped library."""
 
@@ -32,8 +38,9 @@ _GUIDED_SHARE_OF_LIBRARIES = 0.15
 def shortened(searches: Sequence[PlannedSearch], share: float) -> tuple[PlannedSearch, ...]:
     """Return the searches of ``quick`` with about this ``share`` of their random steps.
 
-    With a quarter, the guided searches take 13,000 steps in place of 52,000, and the first takes
+    With a quarter, the guided searches take 10,500 steps in place of 42,000, and the first takes
     5,000 of these. Large runs and lasting faults shrink less, since they begin with fixed scripts.
+    The scenes stay as they are.
     """
 
     def reduced(search: PlannedSearch) -> PlannedSearch:

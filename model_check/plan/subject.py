@@ -37,6 +37,7 @@ from model_check.plan.results import SearchFinding, SearchResult
 from model_check.plan.search import Depth, PlannedSearch, RandomRuns, SubjectKind, simulates_quorums
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.setup import NetworkName
+from model_check.scenes import Scene
 from model_check.simulator.against.comparison import BaseComparison
 from model_check.simulator.consequences.guides import ClusterShape
 from model_check.simulator.guided.variants import VariantRun
@@ -221,6 +222,10 @@ class Subject[CounterexampleT](ABC):
     def adequacy(self, reached: Collection[str], remedy: str) -> Adequacy:
         """Return what searches that have ``reached`` these milestones leave untested."""
         return adequacy(OF_SEARCH, reached, remedy, allowed=self.allow_untested)
+
+    def scene_adequacy(self, missed: Sequence[Scene]) -> Adequacy:
+        """Return what the ``missed`` scenes leave untested. A core's plan rests on explorations."""
+        return Adequacy()
 
     @property
     def _ruled_out(self) -> Collection[str]:

@@ -12,7 +12,7 @@ The check has *failed* if a search has a finding. It has *passed* only if all se
 the runs have exercised the subject: the main properties had a chance to fail
 (`model_check.adequacy`), and every event and feature had an effect. A *milestone*, such as a
 compaction, shows that effect. Behind an adapter, the damage of each control run must also have been
-noticed.
+noticed, and each scene on which a main property rests must have reached its goal.
 
 Otherwise the check is *inconclusive*, and the result says why. That is also so if an adapter
 returns more kinds of failure than can be replayed, or a step of a user's core does not return.
@@ -25,7 +25,7 @@ from functools import cached_property
 from itertools import product
 from typing import Any, Literal, Self
 
-from model_check.adequacy import Adequacy
+from model_check.adequacy import ELECTION_SAFETY, Adequacy
 from model_check.findings.availability import AvailabilityLimit, distinct_limits
 from model_check.findings.base import OldViolations
 from model_check.findings.consequence import Consequence
@@ -39,8 +39,8 @@ from model_check.plan.subject import Subject
 from model_check.raft.bounds import ASYNC_DISK
 from model_check.raft.situations import Situation
 from model_check.raft.vacuity import NO_COMMIT, NO_LEADER
+from model_check.scenes import SCENES, Scene
 from model_check.simulator.guided.extent import RunExtent, greatest
-from model_check.simulator.guided.guarantees import RESTORED_SNAPSHOT
 from model_check.simulator.healing.exemptions import REMEDIES
 from model_check.simulator.healing.healed import Healed
 from model_check.support.caller import for_caller
@@ -183,14 +183,16 @@ class PlanResult[CounterexampleT]:
 
     @property
     def scenes(self) -> dict[str, bool]:
-        """The situations that scenes aim at, and whether each was brought about."""
-        parts = (result.coverage.scenes for result in self.results if result.coverage)
-        return {name: is_reached for part in parts for name, is_reached in part.items()}
+        """The scenes that were played, and whether some run has shown the goal of each."""
+        parts = [result.coverage.scenes for result in self.results if result.coverage]
+        played = (it.name for it in SCENES if any(it.name in part for part in parts))
+        return {name: any(part.get(name) for part in parts) for name in played}
 
     @property
-    def missed_scenes(self) -> list[str]:
-        """The situations that scenes aim at, and did not bring about."""
-        return [name for name, is_reached in self.scenes.items() if not is_reached]
+    def missed_scenes(self) -> list[Scene]:
+        """The scenes that were played, and whose goal no run has shown."""
+        played = self.scenes
+        return [scene for scene in SCENES if not played.get(scene.name, True)]
 
     @property
     def controls(self) -> list[ControlResult]:
@@ -382,21 +384,21 @@ class PlanResult[CounterexampleT]:
 
     @property
     def adequacy(self) -> Adequacy:
-        """The main properties that had no chance to fail."""
+        """The main properties that had no chance to fail, for lack of a milestone or a scene."""
         reached = {*self.reached}
+        missed = self.missed_scenes
         # A contest shows only in vote requests that can be read. A control run stages one, too.
         is_staged = any(it.control is Control.FORGOTTEN_VOTE for it in self.controls)
         if is_staged and "RequestVote" not in self.sent:
             reached.add("contested_election")
-        return self.subject.adequacy(reached, _MORE)
+            missed = [scene for scene in missed if scene.main_property != ELECTION_SAFETY]
+        return self.subject.adequacy(reached, _MORE).along_with(self.subject.scene_adequacy(missed))
 
     def _unseen_snapshots(self) -> Iterator[str]:
         """Yield a message if no run could have shown a snapshot with wrong contents."""
-        if RESTORED_SNAPSHOT in self.missed_scenes:
-            if "snapshot_installed" not in self.reached:
-                yield _NO_INSTALLATION
-            elif not any(it.coverage and it.coverage.shows_contents for it in self.results):
-                yield _HIDDEN_CONTENTS
+        shown = {result.coverage.shows_restored for result in self.results if result.coverage}
+        if False in shown and True not in shown:
+            yield _HIDDEN_CONTENTS if "snapshot_installed" in self.reached else _NO_INSTALLATION
 
     def _with_remedy(self, name: str, reason: str) -> str:
         remedy = self.subject.remedy_for(name)

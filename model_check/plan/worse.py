@@ -11,7 +11,7 @@ from dataclasses import replace
 from model_check.findings.consequence import CASCADING_VIOLATIONS, DATA_DAMAGE, Consequence
 from model_check.findings.stall import PROGRESS
 from model_check.kernel.monitor import TOTALITY
-from model_check.plan.search import PlannedSearch, PlayedSchedules, RandomRuns, RivalRuns
+from model_check.plan.search import DiskRuns, PlannedSearch, PlayedSchedules, RandomRuns, SceneRuns
 from model_check.plan.verdict import PlanResult
 from model_check.support.deadline import Deadline
 
@@ -92,7 +92,8 @@ def _short_searches[CounterexampleT](result: PlanResult[CounterexampleT]) -> lis
     prepared = [
         search
         for search in result.planned
-        if search.depth == "quick" and isinstance(search, PlayedSchedules | RivalRuns)
+        if search.depth == "quick" and isinstance(search, PlayedSchedules | SceneRuns | DiskRuns)
+        if not (isinstance(search, SceneRuns) and search.choice.backlog)
     ]
     random = [search for search in result.planned if search.name == "random-1"]
     return [

@@ -7,7 +7,7 @@ import pytest
 
 from model_check.cli.main import run
 from model_check.plan.adapter.declared import DeclaredSubject
-from model_check.plan.search import SceneRuns
+from model_check.plan.search import is_thorough
 from model_check.plan.subject import Subject
 from model_check.plan.verdict import PlanResult
 from tests.aio.driver import ROOT
@@ -72,8 +72,6 @@ CORRECT = [
     "InMemory NeverRestarts",
     "Compacting Drawn",
 ]
-UNCONTESTED = "--allow-untested=ElectionSafety"
-"""The scenes alone contest no election."""
 
 
 @pytest.fixture
@@ -94,7 +92,7 @@ def only_scenes(monkeypatch):
     plan = Subject.plan
 
     def scenes(subject, depth):
-        return tuple(each for each in plan(subject, depth) if isinstance(each, SceneRuns))
+        return tuple(each for each in plan(subject, depth) if is_thorough(each))
 
     monkeypatch.setattr(Subject, "plan", scenes)
     monkeypatch.setattr("model_check.plan.adapter.declared.with_scenes", lambda found, *_: found)
@@ -145,7 +143,7 @@ def test_a_check_without_a_contested_election_is_inconclusive(check, monkeypatch
 
 @pytest.mark.parametrize("pair", INCONCLUSIVE)
 def test_a_check_that_could_not_fail_says_what_to_add(check, only_scenes, pair):
-    code, text = check(pair, UNCONTESTED)
+    code, text = check(pair)
     assert (code, INCONCLUSIVE[pair] in text) == (4, True), text
 
 
@@ -156,7 +154,7 @@ def test_a_correct_raft_is_not_reported_for_what_its_glue_hides(check, only_scen
 
 
 def test_reads_suffice_to_show_the_contents_of_a_snapshot(check, only_scenes):
-    code, text = check("WithNoOp OnlyReads", UNCONTESTED)
+    code, text = check("WithNoOp OnlyReads")
     assert code == 0, text
 
 
@@ -178,5 +176,5 @@ def test_a_correct_raft_passes_and_reaches_each_situation(check, tmp_path, pair)
 
 
 def test_a_pass_names_the_situations_that_it_did_not_reach(check, only_scenes):
-    code, text = check("Compacting Drawn", "--network=fifo", UNCONTESTED)
-    assert (code, "not reached a snapshot of applied entries" in text) == (0, True), text
+    code, text = check("Compacting Drawn", "--network=fifo")
+    assert (code, "late-snapshot (a snapshot that arrives after newer" in text) == (0, True), text

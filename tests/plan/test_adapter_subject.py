@@ -12,9 +12,10 @@ from model_check.plan.adapter.subject import adapter_subject
 from model_check.plan.consequences import with_consequences
 from model_check.plan.execution import run_plan
 from model_check.plan.plan import SEARCHES, WITH_SIMULATIONS, estimated_seconds
-from model_check.plan.search import ExhaustiveSearch, RivalRuns, SimulatedRuns
+from model_check.plan.search import ExhaustiveSearch, SimulatedRuns
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
+from model_check.simulator.guided.scenes import SceneChoice
 from model_check.simulator.guided.search import GuidedSearch
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.process import AdapterFailed
@@ -142,14 +143,15 @@ def test_deep_limits_every_exploration_and_mostly_simulates():
 @pytest.mark.expensive
 @pytest.mark.parametrize("has_bug", [False, True])
 def test_quick_brings_a_leader_a_reply_of_its_earlier_term(has_bug):
-    (search,) = (it for it in WITH_SIMULATIONS if isinstance(it, RivalRuns) and it.depth == "quick")
+    (search,) = (it for it in WITH_SIMULATIONS if it.name == "scenes-of-five")
     assert search in SEARCHES["adapter"]
     bug = ["bug=old-ack"] * has_bug
     command = sys.executable, str(PEERS / "asyncio_raft/adapter.py"), "Calls", *bug
     adapter = Adapter(command=command, servers=search.bounds.servers, step_timeout=120)
     setup = AdapterSetup(adapter=adapter, space=Setup(bounds=search.bounds, rules=True))
     with adapter_subject(setup, Deadline()) as subject:
-        result = subject.search(replace(search, steps=200), frozenset(), Deadline())
+        first_way = replace(search, steps=1, choice=SceneChoice(only=["overwrite"]))
+        result = subject.search(first_way, frozenset(), Deadline())
     found = {name for finding in result.findings for name in finding.names}
     assert "COMMIT-QUORUM" in found if has_bug else not found
 

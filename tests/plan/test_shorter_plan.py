@@ -11,7 +11,7 @@ from model_check.building.target import CommandTarget
 from model_check.conform.answer.stepped.plan import plan_summary
 from model_check.plan.adapter.subject import adapter_subject
 from model_check.plan.plan import plan_of
-from model_check.plan.search import GuidedRuns, SimulatedRuns, strata_of
+from model_check.plan.search import GuidedRuns, PlayedSchedules, SceneRuns, SimulatedRuns, strata_of
 from model_check.plan.shares import shortened
 from model_check.plan.verdict import PlanResult
 from model_check.raft.bounds import Bounds
@@ -35,7 +35,7 @@ def test_every_search_stays_and_the_guided_ones_take_the_share(share):
     for whole, search in zip(WHOLE, short, strict=True):
         assert (search.name, search.bounds) == (whole.name, whole.bounds)
         assert search.is_resized == (search != whole)  # so no detection is claimed for it
-        assert (search == whole) == search.name.startswith(("known-", "scenes", "rivals-"))
+        assert (search == whole) == isinstance(search, PlayedSchedules | SceneRuns)
         assert [it.size for it in strata_of(search)] == [it.size for it in strata_of(whole)]
         assert all(stratum.steps > stratum.size for stratum in strata_of(search))
 
@@ -58,10 +58,10 @@ def test_simulations_are_shortened_too():
 @pytest.mark.parametrize(
     ("of_adapter", "of_project", "steps", "said"),
     [
-        (1, None, 52_000, None),
-        (0.25, None, 13_000, "only 25 % of the usual random steps"),
-        (0.5, 0.25, 13_000, "only 25 % of the usual random steps"),
-        (0.25, 1, 52_000, None),
+        (1, None, 42_000, None),
+        (0.25, None, 10_500, "only 25 % of the usual random steps"),
+        (0.5, 0.25, 10_500, "only 25 % of the usual random steps"),
+        (0.25, 1, 42_000, None),
     ],
 )
 def test_the_project_overrules_the_adapter_and_a_pass_names_the_share(

@@ -7,7 +7,7 @@ from types import SimpleNamespace as Fake
 
 import pytest
 
-from model_check.adequacy import OF_SEARCH, adequacy
+from model_check.adequacy import OF_SEARCH, Adequacy, adequacy
 from model_check.findings.consequence import Consequence
 from model_check.findings.grouping import ViolationGroup
 from model_check.plan import verdict
@@ -52,6 +52,7 @@ def plan(*results, left=(), events=(), features=(), shortfalls=(), **fields):
     )
     subject.shortfalls, subject.plan = lambda: shortfalls, lambda _: [GUIDED]
     subject.adequacy = partial(adequacy, OF_SEARCH)
+    subject.scene_adequacy = lambda missed: Adequacy()
     planned = *(result.search for result in results), *left
     return PlanResult(subject=subject, planned=planned, results=results, **fields)
 

@@ -11,7 +11,7 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
 
-from model_check.adequacy import Adequacy
+from model_check.adequacy import STALE_READ, Adequacy, adequacy
 from model_check.building.target import target_of
 from model_check.plan.plan import with_scenes
 from model_check.plan.runs import CLIENTS, DISKS
@@ -21,6 +21,7 @@ from model_check.plan.subject import Subject
 from model_check.raft.bounds import ASYNC_DISK
 from model_check.raft.disk_faults import faults_caused_by
 from model_check.raft.vacuity import search_adequacy
+from model_check.scenes import Scene
 from model_check.stepped.confirming.finding import ReplayedViolation
 from model_check.stepped.protocol.declarations import SPLIT_WRITES
 from model_check.stepped.protocol.replies import InitOk
@@ -31,13 +32,18 @@ from model_check.stepped.self_test.visibility import visibility
 from model_check.stepped.servers.adapter import provided_events
 from model_check.stepped.setup import AdapterSetup, unjudged
 from model_check.stepped.simulation.search import can_simulate
-from raft_ref import ContactLost
+from model_check.support.caller import for_caller
+from raft_ref import ContactLost, ReadRequest
 from raft_ref.support.text import printable
 from spec.milestones import RaftMilestone, reachable_milestones
 from spec.observation.key_value import KEY_VALUE
 
 _SEEN_THROUGH = {"apply": "applied", "noop_committed": "applied", "redirect": "redirect"}
 """For each milestone that is an optional output, the field of a reply that reports it."""
+_MORE_PLAYS = (
+    "check that each server can campaign while another leads, and that a leader takes writes and "
+    f"reports its answers while it is cut off, or give {for_caller('greater-depth')}"
+)
 
 
 @dataclass
@@ -141,6 +147,14 @@ class DeclaredSubject(Subject[ReplayedViolation]):
             bounded=self._ruled_out,
             unjudged=unjudged(space, self.tested.hidden),
         )
+
+    def scene_adequacy(self, missed: Sequence[Scene]) -> Adequacy:
+        """Return the checked properties that rest on one of the ``missed`` scenes."""
+        checked = {each.name for each in self.given.space.run_properties}
+        if ReadRequest in self.events and "LinearizableReads" in checked:
+            checked.add(STALE_READ)
+        needs = {it.main_property: [it.goal] for it in missed[::-1] if it.main_property in checked}
+        return adequacy(needs, (), _MORE_PLAYS, allowed=self.given.allow_untested)
 
     def remedy_for(self, name: str) -> str | None:
         """Return the remedy that the adapter's self-test names too."""

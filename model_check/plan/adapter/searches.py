@@ -99,7 +99,7 @@ class AdapterSearches:
         match search:
             case LastingFaultRuns():
                 return self._search_for_stalls(search, ignored, deadline)
-            case SceneRuns():
+            case SceneRuns() if search.choice.is_thorough:
                 result = self._take_random_runs(
                     search, ignored, deadline, goes_on=goes_on, shortcuts=False
                 )
@@ -197,7 +197,10 @@ class AdapterSearches:
         usual = setup_for(self.setup, self.setup.space.bounds, ignored)
         remark = None
         # Large runs ask the adapter to raise the library's limits on batches, if it can.
-        is_wide = isinstance(search, LargeRuns) and WIDE_LIMITS in self.init.provided
+        has_backlog = isinstance(search, SceneRuns) and search.choice.backlog > 0
+        is_wide = (
+            has_backlog or isinstance(search, LargeRuns)
+        ) and WIDE_LIMITS in self.init.provided
         setup = setup.widened(is_wide)
         usual = usual.widened(is_wide)
         needs_two = (

@@ -87,7 +87,9 @@ def limit_caveats[CounterexampleT](result: PlanResult[CounterexampleT]) -> Itera
         if result.steps:
             entries = count(result.extent.longest_log, "log entry", "log entries")
             sizes = f"at most {count(result.extent.voters, 'voter')} and {entries}"
-            yield "limits", f"runs had {sizes}"
+            lag = result.extent.longest_lag
+            missed = f"; a follower missed up to {count(lag, 'write')}" if lag else ""
+            yield "limits", f"runs had {sizes}{missed}"
     elif result.unfinished_searches:
         is_broken = isinstance(result.subject, AdapterSubject) and result.subject.failure
         why = result.stopped_by or ("a failure of the adapter" if is_broken else "a finding")

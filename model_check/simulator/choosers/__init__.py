@@ -6,10 +6,8 @@
 - `custom` mixes in the events that an adapter declares itself.
 - `backlogs` adds scenarios in which a disk or an apply thread pauses.
 - `bursts` repeats one event many times, and `sizes` draws how often.
-- `scripted` performs scripts of `actions`; `loads` has the scripts that make runs large, and
-  `rivals` a script of contested elections.
-- `scenes` has the parts of the scenes in `clients`, which put answers at risk, and in `disks`,
-  which aim faults at storage operations. `guarantees` has the scenes that test Raft's own
-  guarantees.
+- `scripted` performs scripts of `actions`; `loads` has the scripts that make runs large.
+- `scenes/` has the scripts for the scenes that all kits share, and `disks` those which aim faults
+  at storage operations.
 - `phases/` builds random runs from a few leader terms, each kind around one feature of Raft.
 """

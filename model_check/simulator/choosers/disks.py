@@ -20,7 +20,7 @@ from model_check.raft.disk_faults import DISK_RECOVERS, faults_caused_by
 from model_check.simulator.chooser import ChosenMoves
 from model_check.simulator.choosers.actions import Do
 from model_check.simulator.choosers.candidates import end_of_contact
-from model_check.simulator.choosers.scenes import SceneEnvironment
+from model_check.simulator.choosers.scenes.environment import SceneEnvironment
 from model_check.simulator.run import RunMove, SentMessage, delivery_of
 from model_check.simulator.servers import RoutedMessage
 from raft_ref import AppendEntries, NodeId, Receive, Restart
@@ -82,21 +82,21 @@ class DiskEnvironment[MessageT: RoutedMessage](SceneEnvironment[MessageT]):
     """Whether a long fault goes on, although its end is due."""
 
     # --- scenes ----------------------------------------------------------------------------------
-    # `_moves_of` performs an action, and `_do` also delivers its messages. `_split` cuts some
-    # servers off from the rest, and `_cut` has the links that are down. `_replace_by` elects a
+    # `_moves_of` performs an action, and `do` also delivers its messages. `_split` cuts some
+    # servers off from the rest, and `_cut` has the links that are down. `elect` elects a
     # server. Messages on a cut link are held back in `run.delayed`.
 
     def vote(self) -> ChosenMoves[MessageT]:
         """The target votes or campaigns, while the requests of a rival in that term are late."""
         leader = self._chance.choice(self.run.nodes)
         yield from self._begin_with(leader)
-        yield from self._do(Do.RESTART, leader)
+        yield from self.do(Do.RESTART, leader)
         for node in self.run.nodes:
             for event in end_of_contact(self.run, node, self._chance):
                 yield from self.run.moves_for(node, event)
         candidate = self._target_or_other(0.3)
         self._keep_quorum(candidate)
-        yield from self._do(Do.TIME_OUT, self._outsiders[0])
+        yield from self.do(Do.TIME_OUT, self._outsiders[0])
         self._operation = ((Do.TIME_OUT, candidate),)
 
     def append(self) -> ChosenMoves[MessageT]:
@@ -108,15 +108,15 @@ class DiskEnvironment[MessageT: RoutedMessage](SceneEnvironment[MessageT]):
     def catch_up(self) -> ChosenMoves[MessageT]:
         """A follower has missed entries, and perhaps a term. It gets them, or a snapshot. The
         target is that follower, or the leader that reads them."""
-        is_leader = self._happens(0.25)
-        first, second = self._others(self.target)[:2]
+        is_leader = self.happens(0.25)
+        first, second = self.others(self.target)[:2]
         leader, follower = (self.target, first) if is_leader else (first, self.target)
-        is_replaced = self._happens(0.6)
+        is_replaced = self.happens(0.6)
         yield from self._begin_with(second if is_replaced else leader)
         self._split([follower])
         if is_replaced:
-            yield from self._replace_by(leader)
-        yield from self._write(leader, self._chance.randint(2, 3), in_turn=True)
+            yield from self.elect(leader)
+        yield from self.write(leader, self._chance.randint(2, 3), in_turn=True)
         yield from self._maybe_compact(leader, 0.5)
         self._keep_quorum(leader, follower)
         self._operation = (Do.PROPOSE, leader), (Do.SYNC, leader)
@@ -124,14 +124,14 @@ class DiskEnvironment[MessageT: RoutedMessage](SceneEnvironment[MessageT]):
     def conflict(self, *, may_grow: bool = True) -> ChosenMoves[MessageT]:
         """The target shares a long uncommitted tail with a minority. A new leader replaces it by
         fewer entries; or, if its log ``may_grow`` first, perhaps by a snapshot."""
-        others = self._others(self.target)
+        others = self.others(self.target)
         minority = [self.target, *others[: (len(self.run.nodes) - 3) // 2]]
         yield from self._begin_with(old := self._chance.choice(minority))
         self._split(minority)
-        yield from self._write(old, self._chance.randint(3, 4), in_turn=True)
-        yield from self._replace_by(new := others[-1])
-        if may_grow and self._happens(0.6):
-            yield from self._write(new, 1)
+        yield from self.write(old, self._chance.randint(3, 4), in_turn=True)
+        yield from self.elect(new := others[-1])
+        if may_grow and self.happens(0.6):
+            yield from self.write(new, 1)
             yield from self._maybe_compact(new, 0.6)
         self._keep_quorum(new, without=minority[1:])
         self._operation = (Do.PROPOSE, new), (Do.SYNC, new)
@@ -151,8 +151,8 @@ class DiskEnvironment[MessageT: RoutedMessage](SceneEnvironment[MessageT]):
     def lookup(self) -> ChosenMoves[MessageT]:
         """The target has entries that only a bare quorum has. It compares them with old requests,
         or with the log of a candidate that lacks them."""
-        yield from self._commit_on_quorum(self._others(self.target)[0])
-        if self._happens(0.5):
+        yield from self._commit_on_quorum(self.others(self.target)[0])
+        if self.happens(0.5):
             self._operation = ((Do.REDELIVER, self.target),)
         else:
             self._split([self.target, *self._outsiders])
@@ -178,11 +178,11 @@ class DiskEnvironment[MessageT: RoutedMessage](SceneEnvironment[MessageT]):
     def crash(self, restart: EnvironmentEvent, *, goes_on: bool) -> ChosenMoves[MessageT]:
         """Yield the target's ``restart``, and if the run ``goes_on``, its consequences."""
         self._paused_server = None
-        yield from self._hold_back_from(self.target)
+        yield from self.hold_back_from(self.target)
         yield from self.run.moves_for(self.target, restart)
-        if goes_on and self._happens(0.4):  # a wrong recovery may show only in the next append
+        if goes_on and self.happens(0.4):  # a wrong recovery may show only in the next append
             yield from self._go_on_in_quorum()
-            yield from self._do(Do.RESTART, self.target)
+            yield from self.do(Do.RESTART, self.target)
         # The state machine has restarted from its own stored state, or is a store that can be read.
         elif storage_of(self.run.states[self.target - 1]).resumed_at is not None or (
             goes_on and self.run.servers.checks.key_value
@@ -225,18 +225,18 @@ class DiskEnvironment[MessageT: RoutedMessage](SceneEnvironment[MessageT]):
         """After `fail`, yield the operation's retry on a disk that works again, and the target's
         ``restart``."""
         yield from self.exchange()
-        if self._happens(0.7):
+        if self.happens(0.7):
             yield from self._deliver_to_target(self.run.delivered[self._known :])
-        if self._happens(0.6):
+        if self.happens(0.6):
             yield from self._go_on_in_quorum()
-        if self._happens(0.3):  # the vote in memory, or the log, may be wrong without a crash
+        if self.happens(0.3):  # the vote in memory, or the log, may be wrong without a crash
             yield from self._meet_outsiders()
-        yield from self.crash(restart, goes_on=self._happens(0.5))
+        yield from self.crash(restart, goes_on=self.happens(0.5))
 
     def damage(self, fault: EnvironmentEvent) -> ChosenMoves[MessageT]:
         """Yield the ``fault``, and a restart if it has damaged the target without one."""
         self._paused_server = None
-        yield from self._hold_back_from(self.target)
+        yield from self.hold_back_from(self.target)
         yield from self.run.moves_for(self.target, fault)
         # `damaged_from` is 0 unless the server has reported damage.
         self.has_struck = storage_of(self.run.states[self.target - 1]).damaged_from > 0
@@ -252,35 +252,35 @@ class DiskEnvironment[MessageT: RoutedMessage](SceneEnvironment[MessageT]):
         elif repair == "part":
             yield from self._begin_repair()
         if repair in ("restart", "whole"):
-            yield from self._do(Do.RESTART, self.target)
+            yield from self.do(Do.RESTART, self.target)
         yield from self._meet_outsiders(elections=2)
 
     # --- their parts -----------------------------------------------------------------------------
 
     def _begin_with(self, leader: NodeId) -> ChosenMoves[MessageT]:
         """Elect ``leader``, and give all servers the same few entries."""
-        yield from self._replace_by(leader)
-        yield from self._write(leader, self._chance.randint(0, 1))
-        yield from self._do(Do.SYNC, leader)
+        yield from self.elect(leader)
+        yield from self.write(leader, self._chance.randint(0, 1))
+        yield from self.do(Do.SYNC, leader)
         yield from self._maybe_compact(self.target, 0.2)
 
     def _commit_on_quorum(self, leader: NodeId) -> ChosenMoves[MessageT]:
         yield from self._begin_with(leader)
         self._keep_quorum(leader)
-        yield from self._write(leader, 2)
-        yield from self._do(Do.SYNC, leader)
+        yield from self.write(leader, 2)
+        yield from self.do(Do.SYNC, leader)
 
     def _maybe_compact(self, node: NodeId, probability: float) -> ChosenMoves[MessageT]:
-        if self._happens(probability):
-            yield from self._do(Do.COMPACT, node)
+        if self.happens(probability):
+            yield from self.do(Do.COMPACT, node)
 
     def _target_or_other(self, probability: float) -> NodeId:
         """The target with this ``probability``, or else another server."""
-        return self.target if self._happens(probability) else self._others(self.target)[0]
+        return self.target if self.happens(probability) else self.others(self.target)[0]
 
     def _keep_quorum(self, *members: NodeId, without: Collection[NodeId] = ()) -> None:
         """Cut off all but a bare quorum, which has the target and these ``members``."""
-        others = sorted(self._others(self.target), key=without.__contains__)
+        others = sorted(self.others(self.target), key=without.__contains__)
         order = [*dict.fromkeys((self.target, *members, *others))]
         size = len(order) // 2 + 1
         self._split(order[:size])
@@ -292,9 +292,9 @@ class DiskEnvironment[MessageT: RoutedMessage](SceneEnvironment[MessageT]):
         run = self.run
         target = self.target
         reorders = _REORDERED in faults_caused_by(run.servers.custom_events)
-        self._paused_server = target if self._happens(0.6 if reorders else 0.25) else None
+        self._paused_server = target if self.happens(0.6 if reorders else 0.25) else None
         for kind, node in self._operation:
-            yield from self._do(kind, node)
+            yield from self.do(kind, node)
         self._paused_server = None
         # Of the events that the server offers, take the last that reorders its writes.
         for declared, argument in run.servers.offered(run.states[target - 1])[::-1]:
@@ -307,9 +307,9 @@ class DiskEnvironment[MessageT: RoutedMessage](SceneEnvironment[MessageT]):
         """Let the target's quorum commit a further entry, under a new leader if it has none."""
         quorum = self._reached_by(self.target)
         if not any(node in quorum for node in self._leaders()):
-            yield from self._replace_by(self._most_recent(quorum))
-        yield from self._write(leader := self._current_leader(), 1)
-        yield from self._do(Do.SYNC, leader)
+            yield from self.elect(self.most_recent(quorum))
+        yield from self.write(leader := self.current_leader(), 1)
+        yield from self.do(Do.SYNC, leader)
         yield from self._maybe_compact(self.target, 0.3)
 
     def _begin_repair(self) -> ChosenMoves[MessageT]:
@@ -318,7 +318,7 @@ class DiskEnvironment[MessageT: RoutedMessage](SceneEnvironment[MessageT]):
         target = self.target
         last = run.states[target - 1].log.last_index
         old = [it for it in run.delivered if it.link[1] == target and _continues(it, last)]
-        if old and self._happens(0.6):
+        if old and self.happens(0.6):
             yield delivery_of(old[0])
             return
         for leader in self._leaders():
@@ -335,11 +335,11 @@ class DiskEnvironment[MessageT: RoutedMessage](SceneEnvironment[MessageT]):
         side = [*dict.fromkeys((target, *self._outsiders, *run.nodes))][: len(run.nodes) // 2 + 1]
         self._split(side)
         yield from self._deliver_to_target(it for it in run.delayed if it.link[0] in side)
-        candidates = [self._most_recent(self._outsiders), target]
-        for candidate in (candidates[::-1] if self._happens(0.4) else candidates)[:elections]:
+        candidates = [self.most_recent(self._outsiders), target]
+        for candidate in (candidates[::-1] if self.happens(0.4) else candidates)[:elections]:
             yield from self._moves_of(Do.ELECT, candidate)
             if candidate in self._leaders():
-                yield from self._write(candidate, 1)
+                yield from self.write(candidate, 1)
                 return
 
     def _deliver_to_target(

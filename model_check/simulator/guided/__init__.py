@@ -11,7 +11,7 @@ and prefer steps that they have seldom taken:
 `continuing` has the search that goes on after a violation. It records which rules were broken
 before each violation (`earlier_violations`), and other ways to break the same rule (`variants`).
 
-`rivals`, `clients`, `disks` and `guarantees` take only scripted runs.
+`scenes` and `disks` take only scripted runs.
 
 `large` plans runs in which some quantity grows large, and `extent` measures the sizes reached.
 

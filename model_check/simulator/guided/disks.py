@@ -15,9 +15,11 @@ from model_check.raft.disk_faults import (
     START,
     faults_caused_by,
 )
+from model_check.raft.situations import Detailed
 from model_check.simulator.chooser import ChosenMoves
 from model_check.simulator.choosers.disks import DiskEnvironment, DiskScene, Repair
 from model_check.simulator.choosers.rates import draw_rates
+from model_check.simulator.choosers.scenes.goals import DISK_GOALS
 from model_check.simulator.choosers.scripted import ServerParts
 from model_check.simulator.guided.continuing import ContinuingSearch
 from model_check.simulator.guided.search import NextRun
@@ -27,6 +29,7 @@ from model_check.simulator.run import Run
 from model_check.simulator.servers import RoutedMessage, Servers
 from raft_ref import Restart
 from raft_ref.event_kinds import EnvironmentEvent
+from spec.monitor.run import MonitoredStep
 from spec.observation.extensions.disk import disk_of, storage_of
 
 MOST_DRAWS = 100
@@ -58,12 +61,23 @@ class DiskSearch[MessageT: RoutedMessage](ContinuingSearch[MessageT]):
             splits = scene is DiskEnvironment.conflict or self._chance.random() < SPLIT_SHARE
             if (servers := self._faulty_servers(prefers_split=splits)) is None:
                 return
+            if servers.splits_writes or CRASH_IN_WRITE in servers.custom_events:
+                self.coverage.add_scene("crash-amid-writes", is_reached=False)
+            if _causing(servers, "read_errors"):
+                self.coverage.add_scene("failed-start", is_reached=False)
             taken = self.coverage.steps
             for environment, script in self._scripts(self._environment(servers), scene):
                 if self.coverage.steps >= steps:
                     return
                 environment.follow(script, random_moves=0)
                 yield NextRun(environment, 0, steps)
+
+    def _note_step(self, step: MonitoredStep, key: Detailed) -> bool:
+        """Also note whether ``step`` shows the goal of a scene about a faulty disk."""
+        for name, goal in DISK_GOALS.items():
+            if goal(step):
+                self.coverage.add_scene(name, is_reached=True)
+        return super()._note_step(step, key)
 
     def _scenes(self) -> Iterator[DiskScene[MessageT]]:
         kind: type[DiskEnvironment[MessageT]] = DiskEnvironment

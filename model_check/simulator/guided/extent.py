@@ -14,7 +14,7 @@ from raft_ref import AppendEntries, Receive
 
 @dataclass(frozen=True)
 class RunExtent:
-    """The greatest sizes in the guided runs. All but the batch are measured where a run ends."""
+    """The greatest sizes in the guided runs. Logs and reads are measured where a run ends."""
 
     longest_log: int = 0
     """The most entries in one log, not counting the entries in a snapshot."""
@@ -25,6 +25,8 @@ class RunExtent:
     voters: int = 0
     highest_term: int = 0
     highest_index: int = 0
+    longest_lag: int = 0
+    """The most committed entries that a server has lacked during a scene."""
 
 
 def extent_of[MessageT: RoutedMessage](run: Run[MessageT], since: int) -> RunExtent:

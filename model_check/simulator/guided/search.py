@@ -8,7 +8,8 @@ the others start fresh. Every step is checked against Raft's rules and propertie
 
 `GuidedSearch.violating_run` is the entry point. `_ordinary_runs` or `_large_runs` plans each run,
 and `_go_on` takes its moves. Some runs repeat one event many times (a *burst*), and some end with a
-fault-free phase that checks progress.
+fault-free phase that checks progress. In a longer search, the scenes of `model_check.scenes` recur
+among the random runs.
 """
 
 from collections import Counter
@@ -22,16 +23,14 @@ from model_check.findings.promises import BrokenPromise
 from model_check.findings.stall import PROGRESS
 from model_check.raft.custom_events import LASTING_EVENTS, custom_event_in
 from model_check.raft.situations import Detailed, Situation
-from model_check.simulator.chooser import ChosenMoves
 from model_check.simulator.choosers.backlogs import environment_for
 from model_check.simulator.choosers.bursts import burst_event, burst_moves
 from model_check.simulator.choosers.custom import CustomEventMixer
 from model_check.simulator.choosers.environment import Environment
 from model_check.simulator.choosers.rates import draw_rates
-from model_check.simulator.choosers.rivals import returning_leader, rival_elections
-from model_check.simulator.choosers.scripted import ScriptedEnvironment, ServerParts
+from model_check.simulator.choosers.scenes.drawing import SceneDrawer
+from model_check.simulator.choosers.scripted import ScriptedEnvironment
 from model_check.simulator.choosers.sizes import draw_size
-from model_check.simulator.configurations import voters_at_start
 from model_check.simulator.guided.earlier_violations import EarlierViolations
 from model_check.simulator.guided.extent import RunExtent, extent_of, greatest
 from model_check.simulator.guided.large import LargeRuns, Stratum
@@ -69,9 +68,13 @@ MAX_LENGTH_FACTOR = 4
 SMALL_STEPS = 6_000
 """The number of steps of a search before its first burst. As in QuickCheck, sizes grow during a
 search, since small runs are easier to explain."""
-RIVAL_STEPS = 400
-"""The number of steps at the end of a longer search in which new runs follow the scripts of
-`model_check.simulator.choosers.rivals`."""
+SCENE_STEPS = 400
+SCENE_PERIOD = 10_000
+"""Scenes take this many steps at the end of each period, and of a search beyond `SMALL_STEPS`."""
+SCENE_BACKLOG = 18
+"""The size of the backlog in such a scene."""
+MOST_SCENE_STEPS = 800
+"""The limit on the steps of a scene without a backlog."""
 BURST_SHARE = 0.25
 """The share of the later runs that have a burst."""
 STEPS_PER_SIZE = 64
@@ -115,9 +118,9 @@ class SearchCoverage:
     undecided: dict[str, tuple[str, ...]] = field(default_factory=dict)
     """The rules that could not be checked on some step, each with what was not observed."""
     scenes: dict[str, bool] = field(default_factory=dict)
-    """The situations that scenes aim at, and whether each was brought about."""
-    shows_contents: bool = False
-    """Whether a server has reported its whole state machine in a scene."""
+    """The scenes that were played, and whether some run has shown the goal of each."""
+    shows_restored: bool | None = None
+    """Whether a scene has shown what an installed snapshot contains; None if none could."""
     extent: RunExtent = field(default_factory=RunExtent)
     healed: Healed = field(default_factory=Healed)
     """The statistics of the fault-free phases."""
@@ -127,6 +130,10 @@ class SearchCoverage:
     variants: VariantRuns = field(default_factory=VariantRuns)
     accepted: set[int] = field(default_factory=set)
     """The indexes of the baseline's entries that have covered a violation."""
+
+    def add_scene(self, name: str, *, is_reached: bool) -> None:
+        """Add a play of the scene ``name``."""
+        self.scenes[name] = self.scenes.get(name, False) or is_reached
 
     def add_ended[MessageT: RoutedMessage](self, run: Run[MessageT], since: int = 0) -> None:
         """Add the undecided rules and the sizes of ``run``, whose moves are new from ``since``."""
@@ -217,13 +224,18 @@ class GuidedSearch[MessageT: RoutedMessage]:
 
     def _ordinary_runs(self, steps: int) -> Iterator[NextRun[MessageT]]:
         coverage = self.coverage
-        initial = self._servers.initial
-        voters = voters_at_start(initial) or len(initial)
-        scripts = iter([returning_leader] if voters >= 5 else [])
+        drawer = self._scene_drawer()
+        scenes = drawer.scenes
         while (steps_left := steps - coverage.steps - coverage.skipped) > 0:
-            if steps_left <= RIVAL_STEPS and (taken := coverage.steps) > SMALL_STEPS and voters > 2:
-                script = next(scripts, rival_elections)
-                yield NextRun(self._rivals(voters, script), 0, taken + steps_left)
+            taken = coverage.steps
+            is_due = min(steps_left, SCENE_PERIOD - taken % SCENE_PERIOD) <= SCENE_STEPS
+            if scenes and is_due and taken > SMALL_STEPS:
+                (scene,) = self._chance.choices(scenes, [it.plays for it in scenes])
+                number = self._chance.randrange(len(drawer.ways(scene)))
+                play = drawer.drawn(scene, number, SCENE_BACKLOG, is_plain=False).play
+                yield NextRun(play, 0, taken + min(steps_left, MOST_SCENE_STEPS))
+                if play.is_reached:  # a single miss says nothing about the Raft
+                    coverage.add_scene(scene.name, is_reached=True)
                 if coverage.steps > taken:  # an adapter may lack the script's events
                     continue
             environment, length = self._next_run()
@@ -247,14 +259,8 @@ class GuidedSearch[MessageT: RoutedMessage]:
         run = self._begin(servers).resume()
         return ScriptedEnvironment(run, draw_rates(self._chance), self._chance, self._frequency)
 
-    def _rivals(
-        self, voters: int, script: Callable[[ScriptedEnvironment[MessageT]], ChosenMoves[MessageT]]
-    ) -> ScriptedEnvironment[MessageT]:
-        environment = self._scripted(self._servers.drawn(self._chance))
-        order = self._chance.sample(range(1, voters + 1), voters)
-        environment.parts = ServerParts.in_order(order, voters)
-        environment.follow(script(environment), random_moves=1)
-        return environment
+    def _scene_drawer(self) -> SceneDrawer:
+        return SceneDrawer(self._servers, self._chance, self._begin, self._frequency)
 
     def _begin(self, servers: Servers[MessageT]) -> Run[MessageT]:
         return Run(servers)

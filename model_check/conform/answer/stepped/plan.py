@@ -120,7 +120,8 @@ def _notes_on_pass(
     # An event that a server must offer may not apply to it, so only the drawn ones are missed.
     drawn = {event.name for event in subject.init.events if not event.listed_only}
     events = [name for name, times in result.custom_events.items() if name in drawn and not times]
-    unreached = ", ".join([*result.missed_scenes, *events])
+    scenes = (f"{scene.name} ({scene.goal})" for scene in result.missed_scenes)
+    unreached = ", ".join([*scenes, *events])
     if unreached:
         yield Note(unreached, label="not reached")
     space = subject.setup.space
