@@ -53,7 +53,7 @@ class Clue(NamedTuple):
 class Observation(Struct, frozen=True, forbid_unknown_fields=True):
     """A fact of a run that helps to find a cause, but is no place in the source."""
 
-    kind: Literal["waits", "repeats", "file", "call", "output"]
+    kind: Literal["waits", "error", "file", "call", "output"]
     """A thread that is stuck, an error that keeps coming back, the last calls on a file, a system
     call that has failed, or a printed line."""
     text: str

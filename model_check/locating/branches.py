@@ -62,6 +62,10 @@ class Branches:
         own = [line for line in self._lines(branch.block) if not line.endswith("{")]
         return not branch.is_skipped and len(own) == 1 and bool(_PASSES_ERROR_ON.fullmatch(own[0]))
 
+    def only_returns(self, branch: Branch) -> bool:
+        """Return whether a branch leaves its function without a result."""
+        return not branch.is_skipped and self._lines(branch.block) in (["return"], ["returnnil"])
+
     def _lines(self, block: int) -> list[str]:
         """Return the lines of a block without white space, and without those of mere brackets."""
         probe = self._table.probes[block]

@@ -75,11 +75,11 @@ class Sign(IntEnum):
     """The kinds of evidence against a branch, the strongest first."""
 
     CAUSE = auto()
-    """It is rare, or uncommon and followed by a silence."""
+    """It is rare, also among the runs that reach its function; or a silence follows it."""
     HARM = auto()
     """It is rare but returns an error, or it keeps being taken. That follows from the cause."""
     CIRCUMSTANCE = auto()
-    """It is uncommon, and no passing neighbour takes it."""
+    """It is only as rare as its function; or it is uncommon, and no passing neighbour takes it."""
 
 
 class SuspectBranch(NamedTuple):
@@ -91,7 +91,10 @@ class SuspectBranch(NamedTuple):
     """The share of the passing runs that take it."""
     is_at_server: bool
     """Whether one of the finding's servers takes it, or a leader that is silent towards one."""
-    score: float
+    only_returns: bool
+    silence: Silence | None
+    """The silence that follows it."""
+    score: tuple[float, ...]
     """Lower for a likelier cause."""
 
 
@@ -109,7 +112,9 @@ def suspect_branches(
     )
     best = dict[tuple[str, str], SuspectBranch]()
     for branch in found:
-        best.setdefault(_function(branch), branch)
+        # Only one branch has led to a silence. The others have run before it.
+        if not (branch.silence and any(it.silence for it in best.values())):
+            best.setdefault(_function(branch), branch)
     return [*best.values()]
 
 
@@ -129,10 +134,18 @@ class _Comparison:
         self._passing = self._counted(run.steps for run in passing)
         self._settled = self._counted(run.settled for run in passing)
         self._neighbours = self._counted(run.steps for run in passing if run.is_neighbour)
+        self._reaching = Counter(it for run in passing for it in self._functions_in(run.steps))
         self._has_neighbours = sum(run.is_neighbour for run in passing) >= LEAST_PASSING
 
     def _counted(self, runs: Iterable[StepKinds]) -> Counter[Branch]:
         return Counter(branch for run in runs for branch in self._branches.of_run(run))
+
+    def _function_of(self, block: int) -> SourceFunction | None:
+        probe = self._table.probes[block]
+        return self._table.function_at(probe.file, probe.line)
+
+    def _functions_in(self, steps: StepKinds) -> set[SourceFunction | None]:
+        return {*map(self._function_of, frozenset[int]().union(*steps))}
 
     def suspects(self) -> list[SuspectBranch]:
         """Return the branches of the failing run against which there is evidence."""
@@ -148,7 +161,7 @@ class _Comparison:
         """Return the evidence against a branch that these ``steps`` take, if there is any."""
         contrast = self._contrast
         probe = self._table.probes[branch.block]
-        function = self._table.function_at(probe.file, probe.line)
+        function = self._function_of(branch.block)
         support = self._failing[branch] / len(contrast.failing) if contrast.failing else 1
         if not function or support < LEAST_FAILING or self._branches.passes_error_on(branch):
             return None
@@ -160,7 +173,10 @@ class _Comparison:
         is_at_server = bool(silence) or any(step.server in contrast.servers for step in steps)
         score = share + (1 - support) / 2 + RARE * (not is_at_server) - RARE * bool(silence)
         place = CodePlace(name=function.name, file=probe.file, line=probe.line, reason=reason)
-        return SuspectBranch(place, sign, share, is_at_server, score)
+        only_returns = self._branches.only_returns(branch)
+        # Before a silence, the last branch is the likeliest, and in that step one that gives up.
+        scores = (score, -_last_time(steps, silence.server), -only_returns) if silence else (score,)
+        return SuspectBranch(place, sign, share, is_at_server, only_returns, silence, scores)
 
     def _evidence(
         self, branch: Branch, steps: Sequence[ProbedStep], silence: Silence | None
@@ -183,7 +199,10 @@ class _Comparison:
             when = f"as server {silence.server} falls silent towards server {silence.peer}"
             return Sign.CAUSE, f"{does} {when}, but in {others}"
         if passing < RARE * runs:
-            return Sign.HARM if is_error else Sign.CAUSE, f"{does} here, but in {others}"
+            # If the runs that reach a function mostly take the branch, it only sets the scene.
+            is_scene = 0 < self._reaching[self._function_of(branch.block)] <= 2 * passing
+            sign = Sign.HARM if is_error else Sign.CIRCUMSTANCE if is_scene else Sign.CAUSE
+            return sign, f"{does} here, but in {others}"
         if self._has_neighbours and not self._neighbours[branch]:
             return Sign.CIRCUMSTANCE, f"{does} here, but in no similar run that passes"
         return None
@@ -191,5 +210,9 @@ class _Comparison:
     def _ends_in(self, silence: Silence, steps: Sequence[ProbedStep]) -> bool:
         """Return whether the silent server last takes the branch of these ``steps`` soon after its
         last request."""
-        last = max((step.t for step in steps if step.server == silence.server), default=-inf)
-        return silence.since <= last <= min(self._contrast.horizon, self._contrast.late)
+        last = _last_time(steps, silence.server)
+        return silence.since < last <= min(self._contrast.horizon, self._contrast.late)
+
+
+def _last_time(steps: Iterable[ProbedStep], server: int) -> float:
+    return max((step.t for step in steps if step.server == server), default=-inf)

@@ -121,26 +121,30 @@ class Locator:
         functions: Sequence[SourceFunction],
         stack: Sequence[CodePlace],
     ) -> list[CodePlace]:
-        """Return the lines with a known part in the run: those of the clues, and then one in each
+        """Return the lines with a known part in the run: those of the clues, and one in each
         further function. ``functions`` has the suspects in their order."""
-        facts: list[CodePlace] = []
-        for place in self._clue_places(evidence.clues):
-            if all((it.file, it.line) != (place.file, place.line) for it in facts):
-                facts.append(place)
+        clues = dict[tuple[str, int], CodePlace]()
+        for place in filter(None, map(self._place_of, evidence.clues)):
+            clues.setdefault((place.file, place.line), place)
         branches = suspect_branches(self.build.table, evidence.contrast or RunContrast(), functions)
-        telling = [it.place for it in branches if _is_telling(it, run, stack)]
-        others = [it.place for it in branches if it.sign < Sign.CIRCUMSTANCE]
-        if stack:  # they would push the site of the crash back
-            others = []
-        elif not evidence.crash:
-            effects = run.slice.places(cache(ranking.code_of), functions)
-            others = [*effects, *self._answering_place(evidence.answering, functions), *others]
-        if not (facts or others or stack):
+        others = [it.place for it in branches if _is_telling(it, run, stack)]
+        # A general helper, such as a transport, may leak a goroutine without harm.
+        waits = (it for it in evidence.clues if it.is_of_wait and not self._place_of(it))
+        others += (place for it in waits for place in self._frames_of(it)[:1])
+        if not evidence.crash:
+            others += run.slice.places(cache(ranking.code_of), functions)
+            others += self._answering_place(evidence.answering, functions)
+        if not stack:  # or they would push the site of the crash back
+            others += (it.place for it in branches if it.sign < Sign.CIRCUMSTANCE)
+        if not (clues or others or stack):
             others = [it.place for it in branches]
-        for place in *telling, *others:
-            if all((it.file, it.name) != (place.file, place.name) for it in facts):
-                facts.append(place)
-        return facts[:MOST_FACTS]
+        named = {(place.file, place.name) for place in clues.values()}
+        further = dict[tuple[str, str], CodePlace]()
+        for place in (it for it in others if (it.file, it.name) not in named):
+            further.setdefault((place.file, place.name), place)
+        # A read that is only stale has lost no data, so a fault of the disk has merely exposed it.
+        first, last = (further, clues) if evidence.answering else (clues, further)
+        return [*first.values(), *last.values()][:MOST_FACTS]
 
     def _answering_place(
         self, blocks: Set[int], functions: Sequence[SourceFunction]
@@ -166,22 +170,20 @@ class Locator:
         )
         return [*map(self._suspicious_line, kept)]
 
-    def _clue_places(self, clues: Sequence[Clue]) -> Iterator[CodePlace]:
-        """Yield a frame for each clue. It may be in the adapter, which often has the store. A wait
-        of general helpers alone, such as a transport's reader, comes last."""
-        general = []
-        for clue in clues:
-            frames = self.build.stack(clue.stack, self.build.may_be_at_fault)
-            places = [structs.replace(frame, reason=clue.reason) for frame in frames]
-            if clue.is_of_error:
-                yield from [it for it in places if not self._passes_error_on(it)][:1] or places[-1:]
-            elif not clue.is_of_wait:
-                yield from places[:1]
-            elif of_raft := [it for it in places if self._is_of_raft(it)]:
-                yield of_raft[0]
-            else:
-                general += places[:1]
-        yield from general
+    def _place_of(self, clue: Clue) -> CodePlace | None:
+        """Return the innermost frame of ``clue`` that does not merely return its error, or for a
+        wait the innermost of the Raft. The frame may be in the adapter, which often has the store.
+        """
+        frames = self._frames_of(clue)
+        if clue.is_of_error:
+            frames = [it for it in frames if not self._passes_error_on(it)] or frames[-1:]
+        elif clue.is_of_wait:
+            frames = [*filter(self._is_of_raft, frames)]
+        return frames[0] if frames else None
+
+    def _frames_of(self, clue: Clue) -> list[CodePlace]:
+        frames = self.build.stack(clue.stack, self.build.may_be_at_fault)
+        return [structs.replace(frame, reason=clue.reason) for frame in frames]
 
     def _passes_error_on(self, call: CodePlace) -> bool:
         lines = self.build.table.sources[call.file].split("\n")[call.line - 1 :]
@@ -212,7 +214,9 @@ def _is_telling(branch: SuspectBranch, run: WeightedRun, stack: Sequence[CodePla
     is_unique = branch.share == 0
     if stack or run.is_of_step:  # these point to a statement themselves
         return is_unique and branch.is_at_server
-    return is_unique or branch.is_at_server
+    # A bare return mostly drops a stale message, as it should.
+    is_harmless = branch.only_returns and not branch.silence
+    return is_unique or (branch.is_at_server and not is_harmless)
 
 
 def _combined(

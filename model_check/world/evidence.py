@@ -104,8 +104,9 @@ class _Example:
         are compared only with each other."""
         group = self.group
         assert group.run.world is not None
+        world = group.run.world
         steps = self._probed.steps
-        run = weighted_run(group.finding, self._needs, steps, group.run.world.events)
+        run = weighted_run(group.finding, self._needs, steps, world.events, world.checks)
         if (
             not self._probed.is_example
         ):  # it has the same faults, but the servers may have other roles

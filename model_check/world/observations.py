@@ -49,7 +49,7 @@ def stall_observations(
     ]
     errors = errors_in(own.noted, own.printed)
     for text in recurring_errors(errors, own.faults_end, own.stall.time, healthy)[:MOST_ERRORS]:
-        yield Observation("repeats", text)
+        yield Observation("error", text)
 
 
 def program_observations(

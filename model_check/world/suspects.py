@@ -51,19 +51,28 @@ _OF_ANSWERS = 0.9
 
 
 def weighted_run(
-    finding: RunFinding, needs: Set[str], steps: Sequence[ProbedStep], events: Sequence[StoryEvent]
+    finding: RunFinding,
+    needs: Set[str],
+    steps: Sequence[ProbedStep],
+    events: Sequence[StoryEvent],
+    checks: Set[str] = frozenset(),
 ) -> WeightedRun:
-    """Return the ``steps`` of a run with these ``events``, weighted for ``finding``."""
+    """Return the ``steps`` of a run with these ``events``, weighted for ``finding``. ``checks`` has
+    the checks that have applied to the run."""
     topic = topic_of(finding.rule, finding.signature.key)
     words = [topic.words, *(it for need, it in _WORDS_OF_CONDITION.items() if need in needs)]
     # The finding's moments are the events that prove it; the last is the violation itself.
     *earlier, last = (Span(it.server or it.subject, it.time) for it in finding.moments)
     events = [it for it in events if it.time <= finding.time]
     previous = (earlier or [last])[-1]
-    effects = topic.effects
+    # If the servers have applied the same entries, their machines do not differ by their logs.
+    is_of_machine = finding.signature.key == "machines-differ" and "applied entries" in checks
+    effects = () if is_of_machine else topic.effects
     own_events = [it for it in events if last.server in (None, it.server)]
-    # After a change of leaders, these findings mostly show that two logs differ.
-    elections = [it.time for it in events if it.kind == "election"]
+    # After a change of leaders, these findings mostly show that two logs differ, unless the states
+    # would have shown that first.
+    hides_logs = "LeaderCompleteness" not in checks
+    elections = [it.time for it in events if it.kind == "election" and hides_logs]
     if finding.signature.key == "skipped" and len(elections) > 1:
         effects = [*topic_of("StateMachineSafety").effects, *effects]
     elif finding.signature.key == LOST_WRITE and max(elections, default=0) > previous.until:
@@ -73,7 +82,7 @@ def weighted_run(
         events = [it for it in events if it.time <= changes[0]]
     elif finding.rule.startswith(_OF_STATE_MACHINE) and SHORTENED in needs:
         if any(it.what == "restore" for it in own_events):
-            effects = [INSTALLS, TAKES[0], *effects]
+            effects = [INSTALLS, *TAKES, *effects]
         elif any((it.what, it.key) == ("call", "snapshot") for it in own_events):
             effects = [*TAKES, *effects]
     restarts = (it.time for it in events if (it.what, it.server) == ("restart", last.server))

@@ -90,8 +90,22 @@ def test_a_statement_that_is_skipped_is_named():
 
 
 def test_an_error_comes_after_its_cause_and_is_named_only_where_it_begins():
-    found = places([step(5, READ, LOAD), step(6, SEND)], passing(6) + passing(1, SEND))
-    assert [it.partition(" here")[0] for it in found] == ["send runs", "read returns an error"]
+    runs = passing(6, CUT) + passing(1, CUT, LOWER)
+    found = places([step(5, READ, LOAD), step(6, CUT, LOWER)], runs)
+    assert [it.partition(" here")[0] for it in found] == ["cut runs", "read returns an error"]
+
+
+@pytest.mark.parametrize(("reaching", "first"), [(0, "read"), (3, "cut")])
+def test_a_branch_that_is_only_as_rare_as_its_function_is_no_cause(reaching, first):
+    runs = passing(6) + passing(1, CUT, LOWER) + passing(reaching, CUT)
+    assert places([step(5, CUT, LOWER, READ)], runs)[0].split()[0] == first
+
+
+def test_the_last_branch_before_a_silence_is_named():
+    steps = [step(4, READ), step(5, SEND), step(6, CUT)]
+    runs = passing(4) + passing(2, CUT, READ, SEND)
+    found = places(steps, runs, late=50, silences=[Silence(1, 2, 4)])
+    assert [it.split()[0] for it in found] == ["cut"]
 
 
 def test_an_uncommon_branch_counts_if_no_neighbour_takes_it_and_nothing_else_is_known():
@@ -132,3 +146,5 @@ def test_a_blocked_helper_gives_way_to_the_raft_that_has_called_it():
     stacks = stack(("call", 20)), stack(("call", 20), ("send", SEND))
     clues = [Clue(it, "is blocked", is_of_wait=True) for it in stacks]
     assert places([], passing(6), clues=clues) == ["send is blocked", "call is blocked"]
+    found = places([step(5, CUT)], passing(6), clues=clues[:1])
+    assert [it.split()[0] for it in found] == ["cut", "call"]

@@ -7,6 +7,7 @@ import pytest
 
 from model_check.building.probes.table import ProbeTable, SourceProbe
 from model_check.building.projects.probed_build import ProbedProject
+from model_check.findings.location import Clue
 from model_check.locating.contrast import PassingRun, RunContrast
 from model_check.locating.locator import Evidence, Locator
 from model_check.locating.slicing import ProbedStep
@@ -42,7 +43,7 @@ ELECTION = StoryEvent(20, "election", "server 2 becomes leader")
 SNAPSHOT = StoryEvent(9, "fault", "a snapshot is asked for", what="call", key="snapshot", server=1)
 
 
-def names(rule, key="", events=(), needs=frozenset(), earlier="", **fields):
+def names(rule, key="", events=(), needs=frozenset(), earlier="", checks=frozenset(), **fields):
     finding = observed_finding(
         rule,
         key,
@@ -50,7 +51,7 @@ def names(rule, key="", events=(), needs=frozenset(), earlier="", **fields):
         Moment(time=30, line=0, server=1, text="b"),
     )
     build = ProbedProject(language="go", command=(), table=TABLE, root=Path())
-    run = weighted_run(finding, needs, STEPS, events)
+    run = weighted_run(finding, needs, STEPS, events, checks)
     passing = tuple(step.blocks for step in STEPS)
     evidence = Evidence(cause=1, run=run, passing=passing, **{"contrast": RunContrast(), **fields})
     return [it.name for it in Locator(build).location(evidence).functions]
@@ -65,6 +66,12 @@ def test_among_the_functions_that_answer_a_read_the_one_with_a_telling_name_is_n
     assert names("LinearizableReads", answering={5, 6, 9}) == ["handleRead"]
 
 
+def test_a_lost_write_of_a_file_only_exposes_a_stale_read():
+    clues = [Clue("main.save(...)\n\traft.go:27\n", "wrote the bytes that were lost")]
+    assert names("LinearizableReads", answering={6}, clues=clues) == ["handleRead", "save"]
+    assert names("ClientAnswers", "lost-write", clues=clues) == ["save", "resolve"]
+
+
 def test_a_block_answers_a_read_if_it_seldom_runs_at_other_instants():
     finding = observed_finding("LinearizableReads", "", Moment(time=30, line=0, server=1, text=""))
     history = [("history", json.dumps([{"operation": "get", "t": 30}]))]
@@ -76,6 +83,13 @@ def test_a_block_answers_a_read_if_it_seldom_runs_at_other_instants():
 @pytest.mark.parametrize(("events", "first"), [([], "resolve"), ([ELECTION], "grant")])
 def test_a_write_that_is_lost_after_an_election_points_to_that_election(events, first):
     assert names("ClientAnswers", "lost-write", events)[0] == first
+
+
+def test_logs_that_the_checks_have_compared_are_not_suspected():
+    checks = {"LeaderCompleteness", "applied entries"}
+    assert names("ClientAnswers", "lost-write", [ELECTION], checks=checks) == ["resolve"]
+    assert names("StateMachineSafety", "machines-differ") == ["grant"]
+    assert names("StateMachineSafety", "machines-differ", checks=checks) == []
 
 
 @pytest.mark.parametrize(("needs", "first"), [(set(), "apply"), ({SHORTENED}, "run")])

@@ -47,8 +47,8 @@ def test_a_stall_shows_the_thread_that_waits_and_the_errors_that_come_back(tmp_p
     shown = {re.sub(r"\d[\d.]*", "N", f"{it.kind} {it.text}") for it in location.observations}
     assert shown == {
         "waits server N: N thread since N s, in flock on /raft-ref/data/lock",
-        "repeats since N s, server N prints: error: the peers are unknown",
-        "repeats since N s, server N fails in openat on /raft-ref/data/peers: no such file or "
+        "error since N s, server N prints: error: the peers are unknown",
+        "error since N s, server N fails in openat on /raft-ref/data/peers: no such file or "
         "directory",
     }
 

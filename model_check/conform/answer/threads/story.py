@@ -23,6 +23,7 @@ from model_check.explain.severity import risk_of, rule_row
 from model_check.explain.statements import STATEMENTS
 from model_check.findings.consequence import CONSEQUENCES
 from model_check.findings.grouping import ViolationGroup
+from model_check.findings.location import CauseLocation
 from model_check.findings.promises import is_promise
 from model_check.findings.settings import settings_phrase
 from model_check.findings.severity import severity_of
@@ -169,7 +170,8 @@ def steps_of(group: SimilarViolations) -> list[RunStep]:
 def told_findings(cause: ViolationGroup[SimilarViolations], runs: int) -> Iterator[Finding]:
     """Yield each finding of ``cause`` with the story of its example. The check has made this many
     ``runs``."""
-    is_located = bool(cause.location and cause.location.stack)
+    location = cause.location or CauseLocation(cause=cause.number)
+    is_located = bool(location.stack) or any(it.kind == "waits" for it in location.observations)
     seen = _describe_frequency(cause, runs) if runs > 1 else ""
     yield _told(cause.worst, seen, is_located=is_located)
     for group in cause.findings[1:]:
@@ -177,8 +179,8 @@ def told_findings(cause: ViolationGroup[SimilarViolations], runs: int) -> Iterat
 
 
 def _told(group: SimilarViolations, seen: str, *, is_located: bool) -> Finding:
-    """Return the example of ``group`` in words. If it ``is_located``, the stack of its crash is
-    named with the other places in the source."""
+    """Return the example of ``group`` in words. If it ``is_located``, the stack of its crash or
+    its blocked goroutines are named with the places in the source."""
     finding = group.finding
     rule = finding.consequence[0] if finding.consequence else finding.rule
     harm = finding.harm or finding
@@ -272,16 +274,16 @@ def _rule_row(finding: RunFinding) -> Row:
 
 
 def _stack_rows(violation: RunFinding, *, is_located: bool) -> list[Row]:
-    """Return the places of blocked goroutines, and the calls of a crash that was not located."""
+    """Return the places of blocked goroutines, or the calls of a crash, if not yet located."""
     rows = {}
     for finding in filter(None, (violation, violation.harm)):
         evidence = finding.evidence
         if isinstance(evidence, NotedFinding):
             rows["blocked in"] = " < ".join(_frames(evidence.stack[:MOST_FRAMES]))
-        elif isinstance(evidence, Crash) and finding.moments:
+        elif isinstance(evidence, Crash) and finding.moments and not is_located:
             if finding.rule == PROGRESS:  # each frame is of another goroutine
                 rows["blocked in"] = ", ".join(_frames(evidence.stack))
-            elif not is_located:
+            else:
                 rows.setdefault("stack", " < ".join(_frames(evidence.stack)))
     return [*rows.items()]
 
