@@ -183,6 +183,31 @@ def test_a_pass_names_its_share_of_the_random_runs(world, answer, monkeypatch):
     assert "only 67% of the usual random runs" in flat(answer(0, CONFORM))
 
 
+@pytest.mark.parametrize(
+    ("goals", "code", "runs", "words"),
+    [
+        (["rivals", "figure-8"], 0, 5, "scenes 2 of 2 have reached their goals"),
+        (["rivals"], 0, 5, "not reached a leader that passes on entries of an earlier term"),
+        (["figure-8"], 4, 17, "in a term, so ElectionSafety was not tested"),
+    ],
+)
+def test_a_scene_counts_only_if_a_run_shows_its_goal(world, answer, goals, code, runs, words):
+    world(other=healthy().given(scenes={"rivals": [0], "figure-8": [0]}, goals=goals))
+    allowed = "--allow-untested LeaderCompleteness" + ",ElectionSafety" * (not code)
+    text = flat(answer(code, f"conform --workers 1 --depth quick {allowed}"))
+    assert words in text
+    assert f"{runs} of {runs} runs" in text
+
+
+def test_a_pass_says_how_large_its_runs_were(world, answer):
+    small, large = (
+        healthy().given(scenes={"steady-load": [0]}, sizes={"writes": writes, "missed": missed})
+        for writes, missed in [(9, 7), (2300, 5)]
+    )
+    world(large, other=small)
+    assert "largest 2,300 writes in a run, 7 during an outage" in flat(answer(0, CONFORM))
+
+
 def test_leaders_are_not_counted_if_nothing_shows_them(world, answer):
     world(other=WorldNotes().write(1, "v0001").read(1, "v0001").given())
     assert "in virtual time, 3 committed entries" in flat(answer(0, CONFORM))

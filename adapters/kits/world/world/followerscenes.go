@@ -85,9 +85,10 @@ func (p *planner) crashBehind() {
 	p.stage(item{Kind: slowApply, Servers: ids(s), Lasts: longestLoad * w.unit, Latency: 3 * w.scaled(usualRoundTrip)})
 	p.runLoad(entries, longestLoad*w.unit)
 	p.stage(item{Kind: slowApply, Servers: ids(s), Lasts: longestLoad * w.unit, Latency: w.scaled(usualRoundTrip) / 10})
-	applied := life.applications + p.Intn(max(1, before+entries-life.applications))
+	// In the middle of the backlog, its pages and queues are full.
+	applied := before + entries/4 + p.Intn(entries/2)
 	p.until(longestLoad*w.unit, func() bool { return s.life != life || life.applications >= applied })
-	p.restart(ifElse(p.Chance(0.7), kill, p.hardCrash()), s)
+	p.restart(ifElse(p.Chance(0.85), kill, p.hardCrash()), s)
 	p.stage(item{Kind: slowApply, Servers: ids(s)})
 	if p.awaitUpToDate(s) {
 		w.reach(catchUpScene)

@@ -139,6 +139,19 @@ func (p *planner) overwriteLongTerm() {
 	}
 }
 
+// overwriteAcrossSegments lets the conflict span a round number of entries, at which a segment may end. The
+// deposed leader then loads what it has left.
+func (p *planner) overwriteAcrossSegments() {
+	const backlog = 60
+	p.runLoad(int(p.Pick(256, 512, 1024, 1024))-backlog*2/3, longestLoad*p.w.unit)
+	if !p.settle() {
+		return
+	}
+	old := p.overwrite(func() { p.pileUp(backlog) }, func() { p.runLoad(int(p.Pick(2, 2*backlog)), p.w.unit) }, false)
+	p.restart(p.anyCrash(), old)
+	p.audit(old)
+}
+
 // overwriteLarge has more bytes on both sides of the conflict than a small cache or batch holds.
 func (p *planner) overwriteLarge() {
 	write := func() {

@@ -140,7 +140,7 @@ func (p *planner) meetDeposedLeader() {
 // overtakeRequest lets a request of the leader reach the witness after those with later entries.
 func (p *planner) overtakeRequest() {
 	w, leader, q := p.w, p.leader, p.leaveOut(0)
-	latency := time.Duration(p.Pick(0.15, 0.3, 0.3, 0.45) * float64(w.unit))
+	latency := time.Duration(p.Pick(0.2, 0.45, 0.45, 0.45) * float64(w.unit))
 	p.stage(item{Kind: latePacket, Servers: ids(leader, q.witness), Latency: latency})
 	since, end := p.tick, now()+latency+w.unit/20
 	isOvertaken := func() bool { return p.link(leader, q.witness).overtaken > since }

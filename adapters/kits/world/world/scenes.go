@@ -159,6 +159,7 @@ func scenes() []scene {
 			{play: (*planner).overwriteLarge, needs: []need{padded}, thresholds: none},
 			{play: (*planner).overwriteAndRestart, needs: []need{restarts, snapshots}, thresholds: []float64{5}},
 			{play: (*planner).overwriteChange, needs: []need{part(protocol.Remove)}, servers: []float64{4}, thresholds: none},
+			{play: (*planner).overwriteAcrossSegments, servers: []float64{3}, thresholds: none},
 		}},
 		{name: figure8Scene, needs: []need{majority}, retries: 1, ways: []way{
 			{play: func(p *planner) { p.passOnOldEntries(int(p.Pick(1, 4))) }, thresholds: high},
@@ -173,7 +174,7 @@ func scenes() []scene {
 			{play: func(p *planner) { p.missCommands(longValueSize, 3<<10, 40<<10, 70<<10, 1100<<10) }, needs: []need{padded}, thresholds: none},
 			{play: func(p *planner) { p.missCommands(20<<10, 20<<10, 70<<10, 200<<10) }, needs: []need{padded}, thresholds: []float64{2}},
 			{play: (*planner).missState, needs: []need{padded, snapshots}, servers: []float64{3}, thresholds: []float64{14}},
-			{play: (*planner).missThousands, servers: []float64{3}, thresholds: none},
+			{play: (*planner).missThousands, servers: []float64{3}, thresholds: []float64{600, neverCompacts, neverCompacts}},
 			{play: (*planner).crashBehind, needs: []need{restarts, part(protocol.Applied)}, servers: []float64{3}, thresholds: none},
 		}},
 		{name: lateSnapshotScene, needs: []need{majority, snapshots, readableMessages}, ways: []way{
@@ -291,7 +292,7 @@ func (p *planner) play(s *scene, number int) {
 				s.ways[number].play(p)
 			}
 		})
-		// A way that draws its settings fits those of any other.
+		// A way that fixes the size of the cluster needs that, or is costly.
 		others := slices.DeleteFunc(s.playable(p.w), func(other int) bool { return s.ways[other].servers != nil })
 		if p.w.reached[s.name] || len(others) == 0 {
 			return

@@ -12,6 +12,8 @@ import (
 
 const (
 	callTimeout = 2 * ElectionTimeout
+	// A serial sender would hold up all writes that long, so it sends its entries again sooner.
+	resendTimeout = ElectionTimeout / 4
 	// mostCalls is the number of calls that may wait for one peer.
 	mostCalls = 8
 )
@@ -107,7 +109,11 @@ func (n *Node) exchange(p *peer, request message) (reply message, err error) {
 		l.lines = bufio.NewReader(l.Conn)
 	}
 	if err == nil {
-		l.SetDeadline(time.Now().Add(callTimeout))
+		timeout := callTimeout
+		if len(request.Entries) > 0 && !n.SendsInParallel {
+			timeout = resendTimeout
+		}
+		l.SetDeadline(time.Now().Add(timeout))
 		if err = l.send(request); err == nil {
 			reply, err = l.receive()
 		}
