@@ -17,9 +17,15 @@ def main() -> None:
     chosen = parser.parse_args()
     with tempfile.TemporaryDirectory() as folder:
         for cell in CELLS:
-            if cell.kind in chosen.kinds and cell.style in chosen.styles and cell.bug in chosen.bugs:
+            if (
+                cell.kind in chosen.kinds
+                and cell.style in chosen.styles
+                and cell.bug in chosen.bugs
+            ):
                 results = (result_of(cell, seed, Path(folder)) for seed in chosen.seeds)
-                print(f"{cell.kind:13}{cell.style:9}{cell.bug or 'correct':24}", *results, flush=True)
+                print(
+                    f"{cell.kind:13}{cell.style:9}{cell.bug or 'correct':24}", *results, flush=True
+                )
 
 
 if __name__ == "__main__":

@@ -57,7 +57,9 @@ def world(tmp_path, monkeypatch):
     def set_runs(*runs, other=None):
         given = {"other": other or healthy().given(), **dict(zip(SEEDS, runs, strict=False))}
         damaged = forgetting().state(2, term=2, role="leader").given()
-        return recorded_program(program.parent, {"amnesia": damaged, "second-vote": damaged, **given})
+        return recorded_program(
+            program.parent, {"amnesia": damaged, "second-vote": damaged, **given}
+        )
 
     set_runs()
     return set_runs
@@ -192,9 +194,9 @@ def test_a_pass_names_its_share_of_the_random_runs(world, answer, monkeypatch):
     ],
 )
 def test_a_scene_counts_only_if_a_run_shows_its_goal(world, answer, goals, code, runs, words):
-    world(other=healthy().given(scenes={"rivals": [0], "figure-8": [0]}, goals=goals))
-    allowed = "--allow-untested LeaderCompleteness" + ",ElectionSafety" * (not code)
-    text = flat(answer(code, f"conform --workers 1 --depth quick {allowed}"))
+    notes = healthy().state(2, term=2, role="leader")
+    world(other=notes.given(scenes={"rivals": [0], "figure-8": [0]}, goals=goals))
+    text = flat(answer(code, "conform --workers 1 --depth quick"))
     assert words in text
     assert f"{runs} of {runs} runs" in text
 
