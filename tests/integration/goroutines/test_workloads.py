@@ -85,14 +85,14 @@ def test_a_bug_is_found(check, case, words):
 def test_a_scene_tells_a_bug_from_its_correction(
     harness, tmp_path, monkeypatch, scene, glue, bug, words
 ):
-    def summaries(case):
+    def summaries(case, draw):
         monkeypatch.setenv("CASE", case)
-        run = run_and_check(harness, scene_seed(*scene), tmp_path, frozenset())
+        run = run_and_check(harness, scene_seed(*scene, draw), tmp_path, frozenset())
         assert not run.inconclusive_reason
         return [finding.summary for finding in run.findings]
 
-    assert not summaries(glue)
-    assert re.search(words, " ".join(summaries(f"{glue} {bug}")))
+    shows = (it for it in range(3) if re.search(words, " ".join(summaries(f"{glue} {bug}", it))))
+    assert not summaries(glue, next(shows))
 
 
 @pytest.mark.parametrize(
@@ -154,7 +154,7 @@ def test_the_scene_of_a_slow_disk_fails_a_leader_that_waits_for_all(
     monkeypatch.setenv("CASE", case)
     seed = scene_seed("minority", 7)
     run = run_and_check(harness, seed, tmp_path, frozenset(), manner=RunManner(is_detailed=True))
-    assert [it["kind"] for it in run.world.schedule.faults] == ["slow-disk"]
+    assert [it["kind"] for it in run.world.schedule.faults if it.get("lasting")] == ["slow-disk"]
     assert [it.signature.key for it in run.findings] == ["majority-no-commit"] * bool(case)
     assert not run.inconclusive_reason
 

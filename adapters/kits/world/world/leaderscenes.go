@@ -92,12 +92,11 @@ func (p *planner) bypassLeader() {
 func (p *planner) overwrite(lost, kept func(), electsAgain bool) *server {
 	w, old := p.w, p.leader
 	before := p.tick
-	q := p.replaceLeader(lost)
+	q := p.replaceLeader(lost, kept)
 	if q.holders == nil {
 		return old
 	}
 	hasOwnEntries := p.of(old).stored.tick > before
-	kept()
 	if electsAgain {
 		if deposed := p.leader; w.mayRestart() {
 			p.restart(kill, deposed)
@@ -166,7 +165,7 @@ func (p *planner) overwriteLarge() {
 // overwriteAndRestart restarts the deposed leader after each entry, until a snapshot ends its log. All
 // that it then loads beyond the snapshot is an entry that it had dropped.
 func (p *planner) overwriteAndRestart() {
-	old := p.overwrite(func() { p.pileUp(loadClients) }, func() {}, false)
+	old := p.overwrite(func() { p.pileUp(loadClients) }, nothing, false)
 	for range min(p.w.settings.SnapshotThreshold, 6) {
 		p.restart(kill, old)
 		p.w.runFor(p.w.unit / 2)

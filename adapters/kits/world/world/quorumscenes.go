@@ -47,16 +47,23 @@ func (p *planner) leaveOut(entries int) (q bareQuorum) {
 }
 
 // replaceLeader gives the leader a minority and entries that are never committed, and lets the others
-// elect a successor. The result has no holders if they do not.
-func (p *planner) replaceLeader(appendAlone func()) (q bareQuorum) {
+// elect a successor, whose first entries are the kept ones. The result has no holders if they do not.
+func (p *planner) replaceLeader(lost, kept func()) (q bareQuorum) {
 	holders, rest := p.split(p.leader, p.anyOf(p.followers()))
 	q.rest, q.apart = rest, []*item{p.separate(rest...)}
-	appendAlone()
-	if p.commitAmong(holders) != nil {
+	lost()
+	if winner := p.awaitWinner(3*p.w.unit/2, holders...); winner != nil && p.awaitVotes(winner) {
+		p.setLeader(winner)
+	} else if p.commitAmong(holders) == nil {
+		return q
+	}
+	if kept(); p.commitAmong(holders) != nil {
 		q.holders, q.witness = holders, p.anyOf(without(holders, p.leader))
 	}
 	return q
 }
+
+func nothing() {}
 
 // pileUp gives the leader writes that all wait at once, and returns the first. The longer backlogs are
 // beyond the usual sizes of batches.
@@ -129,7 +136,7 @@ func (p *planner) askWitness(q bareQuorum) {
 // meetDeposedLeader lets the requests of a deposed leader reach the witness, which may have restarted.
 func (p *planner) meetDeposedLeader() {
 	old := p.leader
-	q := p.replaceLeader(func() { p.pileUp(int(p.Pick(1, 3, 6))) })
+	q := p.replaceLeader(func() { p.pileUp(int(p.Pick(1, 3, 6))) }, nothing)
 	if q.holders == nil {
 		return
 	}

@@ -125,7 +125,7 @@ func scenes() []scene {
 			{play: func(p *planner) { p.crashWitness(atLeader) }, needs: []need{restarts}, thresholds: high, hasHardDisks: true},
 			{play: func(p *planner) { p.askWitness(p.leaveOut(p.drawLag())) }},
 			// The outdated log is the longer one.
-			{play: func(p *planner) { p.askWitness(p.replaceLeader(func() { p.pileUp(12) })) }},
+			{play: func(p *planner) { p.askWitness(p.replaceLeader(func() { p.pileUp(12) }, nothing)) }},
 			{play: (*planner).meetDeposedLeader},
 			{play: (*planner).overtakeRequest, thresholds: high},
 		}},
