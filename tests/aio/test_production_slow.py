@@ -1,11 +1,15 @@
 """Retries, comparisons, large commands, clocks and dead connections: each bug and its twin."""
 
 import sys
+from dataclasses import replace
 
 import pytest
 
 from model_check.cli.main import run
 from model_check.plan.adapter.declared import DeclaredSubject
+from model_check.plan.runs import SCENES
+from model_check.simulator.choosers.scenes.table import SCRIPTS
+from model_check.simulator.guided.scenes import SceneChoice
 from tests.support.peers import PEERS
 
 pytestmark = pytest.mark.slow("aio")
@@ -17,7 +21,7 @@ BUGS = [
     (STORE, "Retries", "clients", TWICE),
     (STORE, "RetriesAtLeader", "clients", TWICE),
     (STORE, "FailsIfUnknown", "scenes", "has failed"),
-    (STORE, "StopsApplying", "scenes", "does not apply the write"),
+    (STORE, "StopsApplying", "catch-up", "does not apply the write"),
     (STORE, "ComparesEarly", "scenes", "raft.compare_and_set"),
     (STORE, "AlwaysSaysSet", "scenes", "has set its key"),
     (STORE, "SkipsLargeEntry", "scenes", "violates: Progress"),
@@ -68,9 +72,11 @@ def check(tmp_path, monkeypatch, capsys):
     plan = DeclaredSubject.plan
 
     def check(program, name, *searches):
-        """Run these searches of the plan of ``quick``."""
+        """Run these searches of the plan of ``quick``, or only these scenes."""
 
         def part(subject, depth):
+            if SCRIPTS.keys() >= {*searches}:
+                return (replace(SCENES[0], choice=SceneChoice(is_thorough=True, only=searches)),)
             return tuple(each for each in plan(subject, depth) if each.name in searches)
 
         monkeypatch.setattr(DeclaredSubject, "plan", part)

@@ -21,8 +21,8 @@ from model_check.simulator.servers import Servers
 
 FURTHER_ROUNDS = 3
 """How often a thorough search repeats the ways to a missed scene on which a main property rests."""
-BACKLOGS = 18, 35, USUAL_BACKLOG
-"""The sizes from which a drawn play takes its backlog."""
+BACKLOGS = 3, 3, 3, 18, 35
+"""The sizes from which a drawn play takes its backlog. Most are small, as drawn limits are."""
 STEPS_PER_ENTRY = 3
 """The steps that each entry of a backlog adds to the limit of a play."""
 
@@ -92,7 +92,7 @@ class SceneSearch(ContinuingSearch[Any]):
             for number in range(FURTHER_ROUNDS * len(self._drawer.ways(scene))):
                 if not self.coverage.scenes[scene.name]:
                     is_plain = self._chance.random() < 0.5
-                    yield self._drawer.drawn(scene, number, BACKLOGS[0], is_plain=is_plain)
+                    yield self._drawer.drawn(scene, number, max(BACKLOGS), is_plain=is_plain)
 
     def _drawn_plays(self, scenes: list[Scene], steps: int) -> Iterator[DrawnPlay]:
         """Yield the scenes in turn. Each is plain for the first time."""

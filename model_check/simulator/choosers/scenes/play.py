@@ -290,7 +290,7 @@ class ScenePlay(SceneEnvironment[Any]):
         record = self.record
         for _ in range(MOST_WRITES):
             yield from self.append(leader)
-            if record.is_read_back(next(reversed(record.takers), "")):
+            if record.is_last_read_back:
                 break
             yield from self.sync(leader)
         index = self.state(leader).log.last_index

@@ -111,6 +111,11 @@ class SceneRecord:
         is checked, and any commit counts."""
         return self.shown_write if self._keys else self.committed
 
+    @property
+    def is_last_read_back(self) -> bool:
+        """Whether the last command `is_read_back`."""
+        return self.is_read_back(next(reversed(self.takers), ""))
+
     def is_read_back(self, command: Command) -> bool:
         """Whether a read would show if it missed ``command``: a write may go to another key."""
         return self._keys.get(command, self._read_key) == self._read_key

@@ -147,7 +147,7 @@ def _even_split(servers: Servers[Any], backlog: int) -> Iterator[Way]:
 
 
 def _catch_up(servers: Servers[Any], backlog: int) -> Iterator[Way]:
-    yield Way(writes.lagging_follower)
+    yield Way(writes.lagging_follower, heals=True)
     yield _large(logs.outage, backlog)
     if Restart in servers.events:
         # The searches with a long backlog leave it out, since one run of that size takes seconds.

@@ -2,7 +2,7 @@
 
 from model_check.simulator.choosers.actions import Do
 from model_check.simulator.choosers.scenes.logs import MOST_REPEATED
-from model_check.simulator.choosers.scenes.play import Moves, ScenePlay
+from model_check.simulator.choosers.scenes.play import MOST_WRITES, Moves, ScenePlay
 from model_check.simulator.kit_events import CLIENT_WAIT
 from model_check.simulator.run import NEW_COMMAND
 from raft_ref import RequestTimeout
@@ -125,7 +125,10 @@ def retried_write(play: ScenePlay, *, at_leader: bool) -> Moves:
     taker = leader if at_leader else follower
     wait = play.run.servers.custom_events.get(CLIENT_WAIT)
     play.cut((node, taker) for node in play.others(taker))
-    yield from play.do(Do.PROPOSE, taker)
+    for _ in range(MOST_WRITES):  # a second effect shows only on a key that is overwritten
+        yield from play.do(Do.PROPOSE, taker)
+        if play.record.is_last_read_back:
+            break
     yield from play.do(Do.HEARTBEAT, leader)
     if play.happens(0.7 if at_leader else 0.3) or (at_leader and play.is_plain):
         if at_leader:
