@@ -33,7 +33,7 @@ rare, and identify races; see `model_check.findings.races`.
 - `evidence`: locates a finding, by the `explained_runs`. `clues` has the calls to blame, `suspects`
   compares the steps, and `observations` has the waits, errors and files.
 - `calm`: makes runs of the world without faults, to test the adapter and the reading of messages.
-- `scenes`: the seeds of the scripted runs. `controls`: runs with damage that the judges must
+- `scenes`: the seeds that play scenes. `controls`: runs with damage that the judges must
   notice.
 - `accepted_losses`: tests whether the baseline explains a finding that follows a power loss.
 """
