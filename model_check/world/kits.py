@@ -85,6 +85,7 @@ _GO_ADVICE = {
     "set-clock-drift": "set Config.ClockDrift",
     "set-spares": "set Config.Spares",
     "store-in-files": "store the state in files, or call TryWrite, TrySync and TryRead",
+    "use-limit": "use s.Limit",
     "use-snapshot-threshold": "use s.SnapshotThreshold()",
     # For checks that do not apply.
     "define-decode": "",
@@ -167,6 +168,7 @@ _PROGRAM_ADVICE = {
     "set-clock-drift": "set Program.clock_drift",
     "set-spares": "set Program.spares",
     "store-in-files": "store the state in files",
+    "use-limit": "use Program.limit",
     "use-snapshot-threshold": "use Program.snapshot_threshold",
     # For checks that do not apply. A program does not report each command that it applies.
     "define-decode": "define Program.decode_messages",

@@ -132,7 +132,8 @@ def _scene_rows(result: ThreadedResult) -> Iterator[Row]:
         f"{sizes.backlog:,} waiting at once",
         f"a command of {count(sizes.command_bytes, 'byte')}",
     ]
-    yield "largest", ", ".join(parts)
+    advice = "" if result.scope.limits else result.search.harness.worded(Advice("use-limit"))
+    yield "largest", ", ".join(parts) + f" (for higher limits, {advice})" * bool(advice)
 
 
 def warning_rows(outcome: ThreadedOutcome) -> Iterator[Row]:
