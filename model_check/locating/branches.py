@@ -40,6 +40,8 @@ class Branches:
             lines = self._lines(block)
             heads = [head[1] for head in map(_HEAD.match, lines) if head]
             is_condition = heads[-1:] == ["if"] and lines[-1].endswith("{")
+            # To skip the work after an error only passes that error on.
+            is_condition = is_condition and not lines[-1].endswith("err==nil{")
             if is_condition and not _LEAVES.search("\n".join(self._lines(following))):
                 self._bodies[block] = following
 

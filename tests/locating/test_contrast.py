@@ -33,8 +33,13 @@ func load() {
 func call() {
 	<-done
 }
+func open() {
+	if err == nil {
+		r.files++
+	}
+}
 """
-LINES = HEARTBEAT, CUT, LOWER, SEND, READ, LOAD = 3, 6, 7, 11, 14, 17
+LINES = HEARTBEAT, CUT, LOWER, SEND, READ, LOAD, OPEN, COUNT = 3, 6, 7, 11, 14, 17, 23, 24
 BUILD = ProbedProject(
     language="go",
     command=(),
@@ -90,8 +95,8 @@ def test_a_statement_that_is_skipped_is_named():
 
 
 def test_an_error_comes_after_its_cause_and_is_named_only_where_it_begins():
-    runs = passing(6, CUT) + passing(1, CUT, LOWER)
-    found = places([step(5, READ, LOAD), step(6, CUT, LOWER)], runs)
+    runs = passing(6, CUT, OPEN, COUNT) + passing(1, CUT, LOWER)
+    found = places([step(5, READ, LOAD, OPEN), step(6, CUT, LOWER)], runs)
     assert [it.partition(" here")[0] for it in found] == ["cut runs", "read returns an error"]
 
 
