@@ -224,7 +224,7 @@ func (p *planner) afterStart(s *server) {
 
 // afterReturn aims at servers that catch up after an outage, perhaps by a snapshot.
 func (p *planner) afterReturn(returned []int) {
-	if p == nil {
+	if p == nil || len(returned) == 0 {
 		return
 	}
 	s := p.w.server(returned[p.Intn(len(returned))])
