@@ -109,7 +109,7 @@ def test_an_exit_is_a_finding_unless_the_network_explains_it(run):
     assert finding.summary == "server 2 exits: commit index 7 is beyond the log"
     assert finding.stack == ("start",)
     assert run("claims-lost-peer", schedule=killing(2)).findings
-    end, (kill,), _ = killing(2)
+    end, (kill,), *_ = killing(2)
     both = RunSchedule(end, (kill, {**kill, "servers": [1], "lasts": 10**9}))
     made = run("misses-peer", schedule=both)
     assert is_clean(made)
@@ -118,7 +118,7 @@ def test_an_exit_is_a_finding_unless_the_network_explains_it(run):
 
 @pytest.mark.parametrize(("holds", "is_stored"), [((), True), (("slow-disk",), False)])
 def test_a_term_counts_as_stored_once_nothing_has_held_its_server(run, holds, is_stored):
-    end, items, _ = killing(2)
+    end, items, *_ = killing(2)
     slow = ({"at": 1, "kind": it, "servers": [], "lasts": end, "latency": 10**6} for it in holds)
     wire = run("", schedule=RunSchedule(end, (*slow, *items))).files["wire"]
     records = [*map(json.loads, wire.read_text().splitlines())]

@@ -2,6 +2,7 @@
 
 import platform
 import shutil
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -65,8 +66,9 @@ def test_a_scene_aims_at_the_leader_although_a_follower_shows_a_commit_first(tmp
     build_project(project := find_project(tmp_path), print)
     harness = Harness(project.command, is_world=True, is_program=True)
     (work := tmp_path / "runs").mkdir()
-    lease = scene_seed("minority", 3)
-    made = run_and_check(harness, lease, work, frozenset(), {}, RunManner(is_detailed=True))
+    seed = scene_seed("minority", 3)
+    harness = replace(harness, servers=3)
+    made = run_and_check(harness, seed, work, frozenset(), {}, RunManner(is_detailed=True))
     events = sorted(made.world.events)
     cut = next(it for it in events if it.text.startswith("a lasting partition"))
     *_, leader = (it.leader for it in events if it.leader and it.time < cut.time)

@@ -8,7 +8,7 @@ from model_check.building.errors import AdapterError
 from model_check.cli.main import run
 from model_check.world.harness import UPGRADE_SEED
 from model_check.world.judges.effects import LOST_WRITE
-from model_check.world.judges.notes import RunSchedule
+from model_check.world.judges.notes import CHOICES, RunSchedule
 from model_check.world.judges.run import judge_run
 from model_check.world.runner.process import RunSpec
 from model_check.world.runs import RunManner, run_and_check, start_run
@@ -53,7 +53,8 @@ def test_the_step_comes_once_before_all_faults_and_a_replay_repeats_it(play):
     made = play(BLACKOUT)
     (set_up,) = times_of(made, SET_UP)
     assert passes(made)
-    assert set_up < min(it["at"] for it in made.world.schedule.items) / 1e6
+    items = (it for it in made.world.schedule.items if it["kind"] not in CHOICES)
+    assert set_up < min(it["at"] for it in items) / 1e6
     assert len(times_of(made, "restarts")) == 3
     assert play(BLACKOUT, made.world.schedule).world.records == made.world.records
 

@@ -221,10 +221,11 @@ func (p *planner) serve(lasts time.Duration, work workload) {
 		if work.clientGap > 0 && now() >= p.quietUntil && p.Chance(step/work.clientGap) {
 			p.Propose(int(p.Pick(1, 1, 1, 2, 4)))
 		}
-		if p.hasCalls && p.Chance(step*(0.2+work.operatorRate)) {
+		// A script relies on its members, and on the leader that it has brought about.
+		if p.hasCalls && !p.isScripted && p.Chance(step*(0.2+work.operatorRate)) {
 			p.callOperator()
 		}
-		if p.hasChanges && p.Chance(step*p.changeRate()) {
+		if p.hasChanges && !p.isScripted && p.Chance(step*p.changeRate()) {
 			p.changeMembers()
 		}
 		if p.Chance(step * work.faultRate) {

@@ -146,7 +146,8 @@ func (p *planner) meetDeposedLeader() {
 
 // overtakeRequest lets a request of the leader reach the witness after those with later entries.
 func (p *planner) overtakeRequest() {
-	w, leader, q := p.w, p.leader, p.leaveOut(0)
+	w, leader := p.w, p.leader
+	q := p.leaveOut(0)
 	latency := time.Duration(p.Pick(0.2, 0.45, 0.45, 0.45) * float64(w.unit))
 	p.stage(item{Kind: latePacket, Servers: ids(leader, q.witness), Latency: latency})
 	since, end := p.tick, now()+latency+w.unit/20
@@ -171,7 +172,8 @@ func (p *planner) overtakeRequest() {
 // gets reads until it has committed in its own term (§8 of the paper). Its voters lag, so they confirm its
 // term before they store an entry of that term.
 func (p *planner) readEarly(holdsAtOnce bool, lag int) {
-	w, leader, q := p.w, p.leader, p.leaveOut(lag)
+	w, leader := p.w, p.leader
+	q := p.leaveOut(lag)
 	s, voters := q.witness, q.rest
 	write := p.offer(leader)
 	if write == nil || !p.until(w.unit/2, func() bool { return p.holds(s, write) }) {

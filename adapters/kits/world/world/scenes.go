@@ -288,7 +288,8 @@ func (p *planner) playScene(s *scene) {
 func (p *planner) play(s *scene, number int) {
 	for range 1 + s.retries {
 		p.perform(func(p *planner) {
-			if p.settle() && slices.Contains(s.playable(p.w), number) {
+			// After a change of the members, the world does not know which servers are a majority.
+			if !p.w.conditions[membershipChange] && p.settle() && slices.Contains(s.playable(p.w), number) {
 				s.ways[number].play(p)
 			}
 		})

@@ -297,7 +297,7 @@ func (p *planner) awaitAnswers(s *server) {
 // elect makes a server the leader. A write reaches it, but not those whose votes it will need, so it is
 // the only one among them that can win.
 func (p *planner) elect(s *server) bool {
-	if p.commit() == nil || p.leader == s || len(p.members()) < 3 || !s.isMember() {
+	if p.commit() == nil || p.leader == s || len(p.members()) < 3 || !s.isMember() || !p.leader.isMember() {
 		return p.leader == s
 	}
 	holders, rest := p.split(nil, p.leader, s)
