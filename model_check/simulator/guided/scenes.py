@@ -78,12 +78,13 @@ class SceneSearch(ContinuingSearch[Any]):
             coverage.extent = greatest([coverage.extent, lag])
 
     def _each_way(self, scenes: list[Scene]) -> Iterator[DrawnPlay]:
-        """Yield a plain play of each way. Those with a backlog come last, since a bug that needs
-        none is explained better without."""
+        """Yield a plain play of each way. A bug is explained best by the simplest run that shows
+        it. So commits without a minority come first, and the ways with a backlog last."""
         drawer = self._drawer
         turns = zip_longest(*([(it, way) for way in drawer.ways(it)] for it in scenes))
         ways = [pair for turn in turns for pair in turn if pair]
-        for scene, way in sorted(ways, key=lambda pair: pair[1].is_large):
+        ways.sort(key=lambda pair: (pair[0].name != "minority", pair[1].is_large))
+        for scene, way in ways:
             yield drawer.play(scene, way, self._servers, is_plain=True)
 
     def _further_tries(self, scenes: list[Scene]) -> Iterator[DrawnPlay]:
