@@ -36,6 +36,8 @@ from raft_ref import (
 )
 from spec.observation.extensions.pulling import FetchDiverged, FetchRefused, PullRequest
 
+_SILENT_LEADER = "the leader sends no periodic heartbeats"
+
 
 class StallSymptom(NamedTuple):
     """How a cluster is stuck. Both fields are empty if the missed goal says all that is known."""
@@ -62,7 +64,11 @@ def symptom_of(
     if not all(isinstance(sent.arrival, Receive) for sent in deliveries):
         return StallSymptom()  # a message of an unknown kind may be the missing request or answer
     if unmet.key == "no-leader":
-        return _of_election(cluster, messages)
+        symptom = _of_election(cluster, messages)
+        # Silent leaders may depose each other, and the phase may end between two of them. The key
+        # stays, since baselines have the stall with it.
+        is_silent = not symptom.key and _lacks_heartbeats(cluster, repeated)
+        return StallSymptom(words=_SILENT_LEADER) if is_silent else symptom
     if leader is not None and unmet.key in ("not-committed", "not-caught-up"):
         symptom = _of_replication(cluster, leader, unmet.member, messages)
     elif unmet.key == "leader-deposed":
@@ -70,7 +76,7 @@ def symptom_of(
     else:
         return StallSymptom()
     if _lacks_heartbeats(cluster, repeated):
-        return StallSymptom(NO_HEARTBEATS, "the leader sends no periodic heartbeats", symptom.key)
+        return StallSymptom(NO_HEARTBEATS, _SILENT_LEADER, symptom.key)
     return symptom
 
 
