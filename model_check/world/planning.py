@@ -7,7 +7,7 @@ Raft. High bits of a seed select special kinds of runs, so a seed alone repeats 
 `Runner`.
 
 A finding's *signature* is its identity across runs, and the *baseline* lists those that the user
-accepts. *Scenes* are scripted runs with a goal. A *hasty* run is cut if the cluster does not recover soon.
+accepts. *Scenes* are scripted runs. A *hasty* run is cut if the cluster does not recover soon.
 """
 
 import hashlib
