@@ -171,7 +171,7 @@ func (w *world) call(it *item) *operation {
 		w.cutOff[it.Value] = s.id
 	}
 	s.life.operations = append(s.life.operations, op)
-	w.measure(s, it)
+	w.measureBacklog()
 	return op
 }
 
@@ -183,6 +183,9 @@ func (w *world) answered(s *server, answer *protocol.Answer) {
 	// If the adapter reports no roles, the answers to writes tell which server seems to lead.
 	if s.life.role == "" && op.Value != "" && (!answer.HasFailed || now()-op.At < w.unit) {
 		s.life.seemsLeader = !answer.HasFailed
+	}
+	if op.Value != "" && !answer.HasFailed {
+		w.measureWrite(s, op.item)
 	}
 	if op.Size > 0 && !answer.HasFailed { // a refusal is correct, but tests nothing
 		w.reach(largeCommand)

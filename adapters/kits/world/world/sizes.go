@@ -12,21 +12,34 @@ type sizes struct {
 	Backlog int `json:"backlog"`
 	// Bytes is the size of a command.
 	Bytes int `json:"command_bytes"`
+
+	isCounting bool
 }
 
-// measure takes a call that a server has just been given.
-func (w *world) measure(s *server, call *item) {
-	if call.Value == "" {
-		return
-	}
+// measureWrite takes a write that a server has accepted. A refused one has crossed no limit.
+func (w *world) measureWrite(s *server, write *item) {
 	z := &w.sizes
 	z.Writes++
-	z.Backlog = max(z.Backlog, w.openCalls(s))
-	z.Bytes = max(z.Bytes, call.Size, len(call.Value))
+	z.Bytes = max(z.Bytes, write.Size, len(write.Value))
 	for _, other := range w.those((*server).isMember) {
 		if other.missed++; other.isUp() && !w.isBlocked(s.id, other.id) {
 			other.missed = 0
 		}
 		z.Missed = max(z.Missed, other.missed)
 	}
+}
+
+// measureBacklog counts the clients that still wait a moment after a call, when those that are refused have left.
+func (w *world) measureBacklog() {
+	z := &w.sizes
+	if z.isCounting {
+		return
+	}
+	z.isCounting = true
+	w.after(w.unit/50, func() {
+		z.isCounting = false
+		for _, s := range w.those((*server).isUp) {
+			z.Backlog = max(z.Backlog, w.openCalls(s))
+		}
+	})
 }
