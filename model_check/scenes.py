@@ -35,7 +35,7 @@ class Scene(NamedTuple):
 SCENES = (
     # A server that forgets its state also stalls in later scenes, which says less.
     Scene("blackout", "a crash of all servers just after a commit", 3, LEADER_COMPLETENESS),
-    Scene("rivals", "two candidates that ask one voter in a term", 2, ELECTION_SAFETY),
+    Scene("rivals", "two candidates that ask one voter in a term", 3, ELECTION_SAFETY),
     Scene("restarted-voter", "a voter's crash between two candidates", 3, ELECTION_SAFETY),
     Scene(
         "bare-quorum",

@@ -9,6 +9,7 @@ from typing import NamedTuple
 BUGS = {
     # The rules of Figure 2.
     "votes-twice": "grants a vote whatever its votedFor",
+    "clears-vote": "clears its vote at each request of its term's leader",
     "votes-for-any-log": "does not compare the logs for a vote",
     "votes-by-length": "compares only the lengths of the logs",
     "votes-by-term": "compares only the last terms of the logs",

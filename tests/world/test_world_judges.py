@@ -616,7 +616,7 @@ def test_messages_are_judged_only_as_far_as_they_are_understood(found, tmp_path)
     odd.offer(2, 1, term=1)
     odd.send(0, 1, "AppendEntries", Term=1, PrevLogIndex=0, Entries=[])
     judged = WorldNotes(odd).judged(tmp_path)
-    assert not judged.found
+    assert [it.rule for it in judged.found] == ["ElectionSafety"]  # which no other message excuses
     assert "not understood" in judged.world.wire_obstacle
     assert "messages" not in judged.world.checks
 
@@ -631,6 +631,14 @@ def second_vote(*, first_for):
     script.append(0, 2, term=1)
     script.reply(script.deliver(late), Term=1, VoteGranted=True)
     return WorldNotes(script)
+
+
+def test_a_second_vote_is_found_beside_a_message_of_no_known_kind(tmp_path):
+    run = second_vote(first_for=0)
+    run.script.send(0, 1, "ReadQuorum", Term=1, Commit=0)
+    judged = run.judged(tmp_path)
+    assert [it.rule for it in judged.found] == ["VOTE-ONCE"]
+    assert "no known kind" in judged.world.wire_obstacle
 
 
 def test_a_built_in_deviation_is_allowed_unless_the_profile_is_strict(found, tmp_path):

@@ -2,9 +2,9 @@
 
 A simulated run of a user's Raft leaves a *wire*, the recording of all its messages.
 `model_check.wire` checks it against Raft's rules, and recognises fields by their names, which is a
-guess. This module decides which of its findings to trust: none if some message was not understood,
-and after a change of the members only those that hold whoever the voters are. `doubted_rules` adds
-the evidence of runs without faults.
+guess. This module decides which of its findings to trust: if some message was not understood, those
+that hold whatever it says; and after a change of the members, those that hold whoever the voters
+are. `doubted_rules` adds the evidence of runs without faults.
 """
 
 import re
@@ -78,10 +78,6 @@ def judge_messages(
     problems = [reason for reason in verdict.reasons if reason not in verdict.withheld]
     if recording and recording.gap and not verdict.reading:
         return JudgedMessages(obstacle=undecoded or recording.gap[1])
-    if problems or recording is None:
-        # This command has no option that corrects the reading.
-        problem = verdict.misread or problems[0]
-        return JudgedMessages(obstacle=f"their fields are not understood ({problem})")
     applied = [item for item in items if not item.skipped]
     changed = min((item.line for item in applied if item.kind in CHANGES), default=None)
     # A call may force an election, by a message whose name says nothing.
@@ -96,6 +92,10 @@ def judge_messages(
         if finding.rule not in {*unchecked, *forced, *of_voters}
         and (changed is None or finding.line <= changed or finding.rule in _WHOEVER_VOTES)
     ]
+    if problems or recording is None:
+        # This command has no option that corrects the reading.
+        obstacle = f"their fields are not understood ({verdict.misread or problems[0]})"
+        return JudgedMessages(obstacle=obstacle, findings=findings)
     leaders: dict[int, tuple[int, str]] = {}
     for request in recording.leader_requests():
         leaders.setdefault(request.term, (request.line, str(request.sender)))

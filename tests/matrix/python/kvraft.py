@@ -249,6 +249,8 @@ class Node:
             return reply(False, match_index=0, retry_index=len(self.log) + 1)
         self.follow(request["term"])
         self.timer_resets += 1
+        if self.bug == "clears-vote":
+            self.vote = None
         if previous > len(self.log):
             return reply(False, match_index=0, retry_index=len(self.log) + 1)
         is_checked = self.bug != "skips-consistency-check"

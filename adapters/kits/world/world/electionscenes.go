@@ -61,8 +61,39 @@ const (
 
 // contest lets two candidates ask the same voters in one term, which may crash in between.
 func (p *planner) contest(way rivalry, crash string) {
-	w := p.w
 	candidates, muted := p.depose()
+	p.contestAmong(candidates, muted, way, crash, false)
+}
+
+// contestAfterHeartbeat lets the second candidate ask when the voter has heard from the first as its
+// leader. The voter lags, so it rejects that request, and gets no entry by which to refuse the second.
+func (p *planner) contestAfterHeartbeat() {
+	q := p.leaveOut(0)
+	if p.commitAmong(q.holders) == nil || !p.restart(kill, p.members()...) {
+		return
+	}
+	p.dropQueued(p.leader, q.rest...)
+	p.end(q.apart...)
+	p.contestAmong(q.holders, nil, halted, noCrash, true)
+}
+
+// sendHeartbeat lets the held requests of a winner reach its voters, and holds all that follows. It
+// returns that fault.
+func (p *planner) sendHeartbeat(winner *server, voters []*server, held *item) *item {
+	replies := p.holdAll(voters, winner)
+	if voted := p.tick; p.of(winner).askedFirst && p.Chance(0.5) { // a voter may then ask for pre-votes
+		p.untilAll(3*p.w.unit/2, voters, func(voter *server) bool { return p.of(voter).called > voted })
+	}
+	since := p.tick
+	p.end(held)
+	p.untilAll(p.w.unit/3, voters, func(voter *server) bool { return p.link(voter, winner).sent > since })
+	held = p.holdUp(winner, voters...)
+	p.end(replies...)
+	return held
+}
+
+func (p *planner) contestAmong(candidates []*server, muted *item, way rivalry, crash string, hasHeartbeat bool) {
+	w := p.w
 	first := p.awaitCandidate(candidates, true)
 	if first == nil {
 		return
@@ -85,6 +116,9 @@ func (p *planner) contest(way rivalry, crash string) {
 	}
 	p.end(muted)
 	held, voted := p.collectVotes(first, voters, held)
+	if hasHeartbeat {
+		held = p.sendHeartbeat(first, voted, held)
+	}
 	own := p.offer(first)
 	if len(voted) == 0 || !p.restart(crash, voted...) {
 		return

@@ -114,6 +114,7 @@ func scenes() []scene {
 			{play: func(p *planner) { p.contest(atOnceToo, noCrash) }},
 			{play: (*planner).delayVotes},
 			{play: func(p *planner) { p.contest(afterwards, noCrash) }},
+			{play: (*planner).contestAfterHeartbeat, needs: []need{restarts}, servers: []float64{3}},
 		}},
 		{name: restartedVoterScene, needs: []need{majority, restarts}, retries: 2, ways: []way{
 			{play: func(p *planner) { p.contest(afterwards, p.hardCrash()) }, hasHardDisks: true},

@@ -133,6 +133,9 @@ func (n *Node) acceptEntries(request message) (isAccepted bool, next int) {
 	}
 	n.role, n.heardAt = "follower", time.Now()
 	n.resetTimer()
+	if n.Bug == "clears-vote" {
+		n.votedFor = nobody
+	}
 	previous := request.Index
 	if previous > n.last() {
 		return false, n.last() + 1
