@@ -14,6 +14,8 @@ BUGS = {
     "votes-by-length": "compares only the lengths of the logs",
     "votes-by-term": "compares only the last terms of the logs",
     "counts-old-votes": "counts a vote that was granted in an earlier term",
+    "counts-as-follower": "goes on counting votes after it has stepped down",
+    "no-own-vote": "counts its own vote, but leaves votedFor empty",
     "accepts-old-leader": "accepts AppendEntries of an earlier term",
     "skips-consistency-check": "does not compare prevLogTerm",
     "keeps-conflicts": "keeps an entry that conflicts with a new one",
@@ -21,7 +23,9 @@ BUGS = {
     "commits-too-far": "limits leaderCommit by its last entry, not by the last new one",
     "commits-old-terms": "commits an entry of an earlier term by counting (Figure 8)",
     "commits-by-half": "takes half of the servers, rounded down, for a majority of replicas",
+    "keeps-match-index": "keeps matchIndex from the last time that it has led",
     # The missing syncs.
+    "term-not-stored": "stores a term only with a vote",
     "vote-not-stored": "stores its term, but not its vote",
     "vote-not-synced": "writes its term and vote without a sync",
     "follower-not-synced": "acknowledges entries that it has written without a sync",

@@ -60,6 +60,7 @@ class Node:
         self.role = "follower"
         self.grants = set()
         self.progress = {}
+        self.old_progress = {}
         self.round = 0
         self.reads = []
         self.writes = {}
@@ -87,8 +88,13 @@ class Node:
     def follow(self, term):
         if term > self.term:
             self.term, self.vote = term, None
-            self.save_vote()
-        self.role, self.grants, self.progress, self.round = "follower", set(), {}, 0
+            if self.bug != "term-not-stored":
+                self.save_vote()
+        if self.bug != "counts-as-follower":
+            self.grants = set()
+        if self.bug == "keeps-match-index":
+            self.old_progress = self.progress or self.old_progress
+        self.role, self.progress, self.round = "follower", {}, 0
         reads, self.reads = self.reads, []
         for read in reads:
             read.answer(Refused("no longer the leader"))
@@ -113,6 +119,8 @@ class Node:
 
     def campaign(self):
         self.role, self.term, self.vote = "candidate", self.term + 1, self.me
+        if self.bug == "no-own-vote":
+            self.vote = None
         self.save_vote()
         self.ask("request_vote", self.term)
 
@@ -154,7 +162,10 @@ class Node:
 
     def on_request_vote_reply(self, reply):
         is_current = reply["term"] == self.term or self.bug == "counts-old-votes"
-        if self.role == "candidate" and is_current and reply["vote_granted"]:
+        is_counting = self.role == "candidate" and is_current
+        if self.bug == "counts-as-follower" and self.role == "follower":
+            is_counting = bool(self.grants)
+        if is_counting and reply["vote_granted"]:
             self.count_grant(reply["sender"])
 
     def count_grant(self, voter):
@@ -169,6 +180,8 @@ class Node:
     def lead(self):
         self.role, self.grants = "leader", set()
         self.progress = {peer: Progress(len(self.log) + 1) for peer in self.peers}
+        for peer, old in self.old_progress.items():
+            self.progress[peer].match = old.match
         if self.style.has_no_op:
             self.append(None)
         self.heartbeat()

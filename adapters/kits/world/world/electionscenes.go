@@ -6,6 +6,7 @@ package main
 
 import (
 	"slices"
+	"time"
 
 	"raftref/goroutines/protocol"
 )
@@ -160,23 +161,66 @@ func (p *planner) serveBoth(first, rival *server, held *item, earlier *trackedWr
 	}
 }
 
-// delayVotes lets votes arrive when their candidate stands for the next term, which another then wins.
-// That candidacy begins within one election timeout, and ends only after it.
-func (p *planner) delayVotes() {
-	w := p.w
+// askEachOther lets two candidates ask each other first. Each has voted for itself, and must refuse.
+func (p *planner) askEachOther() {
 	candidates, muted := p.depose()
 	first := p.awaitCandidate(candidates, true)
 	if first == nil {
 		return
 	}
-	others, stood := without(p.members(), first), p.of(first).initiative
-	p.end(muted)
-	hasVoted := func(s *server) bool { return p.link(first, s).followed > stood.tick }
-	if !p.forEachWhen(w.unit/4, others, hasVoted, func(s *server) {
-		p.stage(item{Kind: latePacket, Servers: ids(s, first), Latency: w.unit})
-	}) {
+	unheard := p.holdUp(first, without(p.members(), first)...)
+	rival := p.awaitCandidate(without(candidates, first), true)
+	if rival == nil {
 		return
 	}
+	both, voters, since := []*server{first, rival}, without(p.members(), first, rival), p.tick
+	held := p.holdAll(both, voters...)
+	p.end(unheard, muted)
+	giver := p.untilOne(p.w.unit/5, both, func(s *server) bool {
+		other, stored := without(both, s)[0], p.of(s).stored.tick
+		return stored > since && p.link(other, s).arrived.tick > since && p.link(s, other).sent > stored
+	})
+	if giver == nil {
+		return
+	}
+	// One has stored something for the other, which may thus have won. It now asks the voters for itself.
+	index := slices.Index(both, giver)
+	taker := both[1-index]
+	p.holdUp(taker, giver)
+	p.until(p.w.unit/5, func() bool { return p.link(giver, taker).heard > p.of(giver).stored.tick })
+	p.letArrive()
+	p.holdUp(giver, taker)
+	hidden, _ := p.collectVotes(giver, voters, held[index])
+	own := p.offer(giver)
+	p.end(held[1-index])
+	p.serveBoth(giver, taker, hidden, own)
+}
+
+// delayVotes returns a candidate whose votes arrive only at the returned time, or nil.
+func (p *planner) delayVotes(latency time.Duration) (*server, time.Duration) {
+	candidates, muted := p.depose()
+	first := p.awaitCandidate(candidates, true)
+	if first == nil {
+		return nil, 0
+	}
+	stood := p.of(first).initiative
+	p.end(muted)
+	hasVoted := func(s *server) bool { return p.link(first, s).followed > stood.tick }
+	haveVoted := p.forEachWhen(p.w.unit/4, without(p.members(), first), hasVoted, func(s *server) {
+		p.stage(item{Kind: latePacket, Servers: ids(s, first), Latency: latency})
+	})
+	return ifElse(haveVoted, first, nil), now() + latency + p.electionTime()
+}
+
+// standAgain lets votes arrive when their candidate stands for the next term, which another then wins.
+// That candidacy begins within one election timeout, and ends only after it.
+func (p *planner) standAgain() {
+	w := p.w
+	first, arrival := p.delayVotes(w.unit)
+	if first == nil {
+		return
+	}
+	others := without(p.members(), first)
 	// A restart resets the voters' timers, so that none of them begins the next term.
 	w.runFor(w.unit * 2 / 5)
 	p.restart(ifElse(w.mayRestart(), kill, noCrash), others...)
@@ -184,7 +228,7 @@ func (p *planner) delayVotes() {
 		return
 	}
 	held := p.holdUp(first, others...)
-	w.runFor(stood.at + w.unit + p.electionTime() - now())
+	w.runFor(arrival - now())
 	own := p.offer(first)
 	apart := p.separate(first)
 	if p.commitAmong(others) == nil {
@@ -195,6 +239,31 @@ func (p *planner) delayVotes() {
 	p.holdUp(p.leader, first)
 	p.end(apart)
 	p.serveBoth(first, p.leader, held, own)
+}
+
+// stepDown lets votes arrive when their candidate has heard from the winner of the next term.
+func (p *planner) stepDown() {
+	w := p.w
+	first, arrival := p.delayVotes(w.unit * 9 / 10)
+	if first == nil {
+		return
+	}
+	others := without(p.members(), first)
+	// It would otherwise stand again, and compete with the others.
+	halt := p.begin(freeze, first)
+	winner := p.awaitWinner(w.unit*4/5, others...)
+	if winner == nil || !p.awaitVotes(winner) {
+		return
+	}
+	w.runFor(p.electionTime() / 2)
+	p.end(halt)
+	w.runFor(p.electionTime() / 2)
+	p.holdUp(winner, first)
+	p.holdUp(first, winner)
+	held := p.holdUp(first, others...)
+	own := p.offer(winner)
+	w.runFor(arrival - now())
+	p.serveBoth(first, winner, held, own)
 }
 
 // splitEvenly writes in both halves of a cluster. If its size is even, neither is a majority.

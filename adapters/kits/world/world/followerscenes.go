@@ -68,6 +68,52 @@ func (p *planner) missSnapshot() {
 	}
 }
 
+// breakTransfers resets the connections of a follower that needs a snapshot, each time one reply later. No
+// newer snapshot or term follows, which could hide that the transfer never resumes.
+func (p *planner) breakTransfers() {
+	w, leader, s := p.w, p.leader, p.anyOf(p.followers())
+	// It would otherwise raise its term.
+	away := p.begin(ifElse(freezes(w), freeze, partition), s)
+	unheard := p.holdUp(leader, s)
+	p.runLoad(w.settings.SnapshotThreshold+5, 3*w.unit)
+	p.dropQueued(leader, s)
+	p.end(away, unheard)
+	for replies := range 5 {
+		for range replies + 1 {
+			since := p.tick
+			p.until(w.unit/3, func() bool { return p.link(s, leader).sent > since })
+		}
+		p.dropQueued(leader, s)
+		w.runFor(2 * justAfter)
+	}
+	if p.awaitUpToDate(s) {
+		w.reach(catchUpScene)
+	}
+}
+
+// missChanges lets a follower learn of two new members only from a snapshot. It is then left with one of
+// the first members, with which it had a majority.
+func (p *planner) missChanges() {
+	w, first := p.w, p.members()
+	s := p.catchUp(func() {
+		for _, newcomer := range w.those(func(s *server) bool { return s.status == spare }) {
+			if len(p.members()) < len(first)+2 && p.commitAmong([]*server{p.leader}) != nil {
+				p.call(p.leader, atOnce, item{Kind: protocol.Add, Member: newcomer.id})
+				p.until(3*w.unit, newcomer.isMember)
+			}
+		}
+		p.runLoad(30, 2*w.unit)
+	})
+	others := without(first, s, p.leader)
+	if s == p.leader || len(others) == 0 || !p.settle() {
+		return
+	}
+	minority := []*server{s, others[0]}
+	p.separate(minority...)
+	p.readEach(minority, p.commitAmong(without(p.members(), minority...)))
+	p.commitAmong(minority)
+}
+
 // missThousands lets the follower miss more entries than a batch, a queue or a segment usually has.
 func (p *planner) missThousands() {
 	s := p.catchUp(func() { p.runLoad(int(p.Pick(1100, 1100, 2200)), longestLoad*p.w.unit) })

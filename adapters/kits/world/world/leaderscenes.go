@@ -173,6 +173,45 @@ func (p *planner) overwriteAndRestart() {
 	}
 }
 
+// leadAgain overwrites entries that a follower has acknowledged, and elects their leader again. That
+// acknowledgement, which may arrive only now, must not count for a new write. That takes five servers.
+func (p *planner) leadAgain(isReplyLate bool) {
+	w, old := p.w, p.leader
+	replies := p.holdAll(ifElse(isReplyLate, p.followers(), nil), old)
+	q := p.replaceLeader(func() { p.pileUp(loadClients) }, nothing)
+	if q.holders == nil || len(q.rest) < 2 {
+		return
+	}
+	side := without(q.rest, old)
+	unheard := p.holdAll(side, old)
+	// Only the deposed leader and its side get the next entry, so the voters can elect no other.
+	successor, voters := p.leader, without(q.holders, p.leader)
+	behind := p.separate(voters...)
+	p.end(append(replies, q.apart...)...)
+	if p.commitAmong(append(q.rest, successor)) == nil {
+		return
+	}
+	gone := p.separate(append(side, successor)...)
+	p.dropQueued(successor, voters...)
+	if p.end(behind); p.commitAmong(append(voters, old)) == nil || p.leader != old {
+		return
+	}
+	minority := []*server{old, voters[0]}
+	majority := without(p.members(), minority...)
+	p.holdAll(minority, majority...)
+	p.holdAll(without(majority, side...), minority...)
+	write := p.offer(old)
+	if w.runFor(p.electionTime()); isReplyLate {
+		p.end(append(unheard, gone)...)
+	}
+	if p.awaitCommit(write, w.unit/3) {
+		p.end(gone)
+		p.commitAmong(majority)
+		p.readEach([]*server{p.leader}, write)
+		p.awaitAnswers(p.leader)
+	}
+}
+
 // overwriteChange overwrites a removal at a high index. The successor repeats it, and adds a server, at
 // lower indexes. Then the deposed leader alone reaches a majority, and must lead the right members.
 func (p *planner) overwriteChange() {

@@ -323,8 +323,8 @@ func (p *planner) followers() []*server {
 	return p.w.those(func(s *server) bool { return s.isMember() && s != p.leader })
 }
 
-func without(servers []*server, s *server) []*server {
-	return slices.DeleteFunc(slices.Clone(servers), func(other *server) bool { return other == s })
+func without(servers []*server, excluded ...*server) []*server {
+	return slices.DeleteFunc(slices.Clone(servers), func(s *server) bool { return slices.Contains(excluded, s) })
 }
 
 // anyOf returns a random one of the servers, or nil if there is none.

@@ -104,6 +104,9 @@ func (p *planner) passOn(q bareQuorum, write *trackedWrite, crash string) {
 // crashWitness is passOn at the acknowledgement. The witness is a follower, or the leader itself.
 func (p *planner) crashWitness(isLeader bool) {
 	q := p.leaveOut(p.drawLag())
+	if isLeader && p.w.storesState() { // it may write in parallel with its followers, and finish last
+		p.stage(item{Kind: slowDisk, Servers: ids(p.leader), Lasts: p.w.unit, Latency: p.w.unit / 8})
+	}
 	write := p.commitAmong(q.holders)
 	if q.witness = p.anyOf(without(q.holders, p.leader)); isLeader {
 		q.witness = p.leader
@@ -142,6 +145,36 @@ func (p *planner) meetDeposedLeader() {
 	}
 	p.passOn(q, p.commitAmong(q.holders), ifElse(p.Chance(0.5), p.anyCrash(), noCrash))
 	p.audit(old)
+}
+
+// missElection is meetDeposedLeader with a witness that has not voted, so only the successor's entries
+// have told it of the new term. That takes five servers.
+func (p *planner) missElection() {
+	w, old, witness := p.w, p.leader, p.anyOf(p.followers())
+	voters := without(p.followers(), witness)
+	if 2*len(voters) <= len(p.members()) {
+		return
+	}
+	p.stage(item{Kind: kill, Servers: ids(witness), Lasts: 3 * w.unit})
+	apart := p.separate(old)
+	p.pileUp(3)
+	if p.commitAmong(voters) == nil || !p.until(4*w.unit, witness.isReady) {
+		return
+	}
+	spare := p.anyOf(without(voters, p.leader))
+	away, holders := p.separate(spare), append(without(voters, spare), witness)
+	write := p.commitAmong(holders)
+	if write == nil {
+		return
+	}
+	p.separate(without(holders, witness)...)
+	p.restart(p.anyCrash(), witness)
+	// The spare voter would tell the deposed leader of the new term, so it comes later.
+	since := p.tick
+	p.end(apart)
+	p.until(w.unit/2, func() bool { return p.link(witness, old).heard > since })
+	w.runFor(p.electionTime())
+	p.passOn(bareQuorum{holders, []*server{old, spare}, witness, []*item{away}}, write, noCrash)
 }
 
 // overtakeRequest lets a request of the leader reach the witness after those with later entries.

@@ -92,6 +92,7 @@ const (
 	afterWriteback, withoutWriteback               = true, false
 	atLeader, atFollower                           = true, false
 	atStore, atAnswer                              = true, false
+	lateReply, timelyReply                         = true, false
 	// bothLoseReplies is the number of the way in which first a follower and then the leader loses a reply.
 	bothLoseReplies = 1
 )
@@ -112,9 +113,11 @@ func scenes() []scene {
 		}},
 		{name: rivalsScene, needs: []need{majority}, retries: 2, ways: []way{
 			{play: func(p *planner) { p.contest(atOnceToo, noCrash) }},
-			{play: (*planner).delayVotes},
+			{play: (*planner).standAgain},
 			{play: func(p *planner) { p.contest(afterwards, noCrash) }},
 			{play: (*planner).contestAfterHeartbeat, needs: []need{restarts}, servers: []float64{3}},
+			{play: (*planner).askEachOther, servers: []float64{3}},
+			{play: (*planner).stepDown, needs: []need{freezes}},
 		}},
 		{name: restartedVoterScene, needs: []need{majority, restarts}, retries: 2, ways: []way{
 			{play: func(p *planner) { p.contest(afterwards, p.hardCrash()) }, hasHardDisks: true},
@@ -129,6 +132,7 @@ func scenes() []scene {
 			{play: func(p *planner) { p.askWitness(p.replaceLeader(func() { p.pileUp(12) }, nothing)) }},
 			{play: (*planner).meetDeposedLeader},
 			{play: (*planner).overtakeRequest, thresholds: high},
+			{play: (*planner).missElection, needs: []need{restarts}, servers: []float64{5}, thresholds: high},
 		}},
 		{name: earlyReadScene, needs: []need{majority, part(protocol.Read)}, retries: 2, ways: []way{
 			{play: func(p *planner) { p.readEarly(atStore, int(p.Pick(0, 2))) }},
@@ -161,6 +165,8 @@ func scenes() []scene {
 			{play: (*planner).overwriteAndRestart, needs: []need{restarts, snapshots}, thresholds: []float64{5}},
 			{play: (*planner).overwriteChange, needs: []need{part(protocol.Remove)}, servers: []float64{4}, thresholds: none},
 			{play: (*planner).overwriteAcrossSegments, servers: []float64{3}, thresholds: none},
+			{play: func(p *planner) { p.leadAgain(lateReply) }, servers: []float64{5}, thresholds: none},
+			{play: func(p *planner) { p.leadAgain(timelyReply) }, servers: []float64{5}, thresholds: none},
 		}},
 		{name: figure8Scene, needs: []need{majority}, retries: 1, ways: []way{
 			{play: func(p *planner) { p.passOnOldEntries(int(p.Pick(1, 4))) }, thresholds: high},
@@ -177,6 +183,8 @@ func scenes() []scene {
 			{play: (*planner).missState, needs: []need{padded, snapshots}, servers: []float64{3}, thresholds: []float64{14}},
 			{play: (*planner).missThousands, servers: []float64{3}, thresholds: []float64{600, neverCompacts, neverCompacts}},
 			{play: (*planner).crashBehind, needs: []need{restarts, part(protocol.Applied)}, servers: []float64{3}, thresholds: none},
+			{play: (*planner).breakTransfers, needs: []need{snapshots}, thresholds: []float64{120}, isLast: true},
+			{play: (*planner).missChanges, needs: []need{snapshots, part(protocol.Add)}, servers: []float64{3}, thresholds: low},
 		}},
 		{name: lateSnapshotScene, needs: []need{majority, snapshots, readableMessages}, ways: []way{
 			{play: (*planner).delaySnapshot, thresholds: []float64{12, 20}},

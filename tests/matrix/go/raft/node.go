@@ -117,7 +117,9 @@ func (n *Node) observeTerm(term int) {
 		n.resetTimer()
 	}
 	n.term, n.votedFor, n.role = term, nobody, "follower"
-	n.storeVote()
+	if n.Bug != "term-not-stored" {
+		n.storeVote()
+	}
 	n.changed.Broadcast()
 }
 
@@ -128,6 +130,9 @@ func (n *Node) stand(isPreVote bool) {
 		n.role, request.Kind = "pre-candidate", requestPreVote
 	} else {
 		n.term, n.votedFor, n.role = n.term+1, n.ID, "candidate"
+		if n.Bug == "no-own-vote" {
+			n.votedFor = nobody
+		}
 		n.storeVote()
 	}
 	for _, p := range n.peers {
@@ -141,7 +146,8 @@ func (n *Node) countVote(p *peer, request message, reply *message) {
 	}
 	isAwaited := n.role == "pre-candidate" && request.Term == n.term+1
 	if request.Kind == requestVote {
-		isAwaited = n.role == "candidate" && (request.Term == n.term || n.Bug == "counts-old-votes")
+		isAwaited = n.role == "candidate" && (request.Term == n.term || n.Bug == "counts-old-votes") ||
+			n.role == "follower" && n.Bug == "counts-as-follower"
 	}
 	if !isAwaited || !reply.IsAccepted {
 		return

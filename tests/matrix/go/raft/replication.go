@@ -17,7 +17,10 @@ type progress struct {
 func (n *Node) lead() {
 	n.role, n.termStart = "leader", n.last()+1
 	for _, p := range n.peers {
-		p.progress = progress{next: n.last() + 1}
+		match := p.match
+		if p.progress = (progress{next: n.last() + 1}); n.Bug == "keeps-match-index" {
+			p.match = match
+		}
 	}
 	if n.HasNoOp {
 		n.appendOwn(Entry{})
