@@ -124,8 +124,15 @@ _GROWS = rf"{_SPLICES}|^.*(?:{_LOG})\.(?:app|ext)end\("
 _CUTS = Effect(
     "cuts the stored log", window="before restart", name="trunc|compact|delete_?(?:entr|range|log)"
 )
+_READS_LOG = Effect(
+    "reads the stored log", r"\.read(?:file|all|full|at|lines?)?\(", "entr", name=_LOADER
+)
+_LOSES_LOG = [_unsaved("the log", _GROWS, "prev|leader"), _CUTS, _READS_LOG]
 SYNCS = Effect("decides whether to sync", "if.*(?:must|needs?|should)_?sync", "", "before restart")
-INSTALLS = Effect("installs the snapshot", name="^(?!send).*install_?snap|handle_?snap|restore")
+INSTALLS = Effect(
+    "installs the snapshot",
+    name="^(?!send|.*(?:reply|resp))(?:.*install_?snap|.*handle_?snap)|restore",
+)
 _TAKES = Effect("takes the snapshot", r"\.(?:get_?)?snapshot\(", "index|appl", "any server")
 TAKES = _TAKES, Effect(_TAKES.does, window="any server", name="(?:take|create|^)_?snap|compact")
 # The state machine and its clients.
@@ -142,7 +149,7 @@ _APPENDING = "append|trunc|conflict"
 _ELECTING = "vote|elect|campaign|candid|quorum"
 # The first topic that matches a rule counts, so the specific ones come first.
 _TOPICS = (
-    Topic("RESTART-LOG", f"{_STORAGE}|append", [_unsaved("the log", _GROWS, "prev|leader"), _CUTS]),
+    Topic("RESTART-LOG", f"{_STORAGE}|append", _LOSES_LOG),
     Topic("RESTART-VOTE", _STORAGE, [_unsaved("the vote", _assigns(_VOTE)), _FORGETS, _LOADS]),
     Topic("RESTART-TERM", _STORAGE, [_unsaved("the term", _assigns(_TERM)), _LOADS]),
     Topic("TERM-.*|MonotonicTerm", effects=[Effect("sets the term", _assigns(_TERM))]),

@@ -177,7 +177,7 @@ _PROGRAM_ADVICE = {
     "name-message-types": "define Program.decode_messages",
     "report-applied": "let Program.state return applied",
     "report-only-effects": "",
-    "report-restores": "",
+    "report-restores": "let Program.state return log and first_index",
     "report-restores-or-log": "",
     "report-state": "let Program.state return {0}",
     "show-writes": "define Program.read",

@@ -26,6 +26,7 @@ from model_check.findings.availability import AvailabilityLimit
 from model_check.findings.base import OldViolations
 from model_check.findings.controls import ControlResult
 from model_check.findings.grouping import ViolationGroup, grouped, numbered
+from model_check.output.rows import count
 from model_check.scenes import SCENES, Scene
 from model_check.support.advice import Advice
 from model_check.support.deadline import Deadline, enforced
@@ -163,7 +164,7 @@ def search_runs(
             with deadline.sparing(spare / 2):
                 groups = [with_versions(group, *others) for group in groups]
         with deadline.finishing():
-            show(f"saving the runs of {len(groups)} findings")
+            show(f"saving the runs of {count(len(groups), 'finding')}")
             late = deadline.with_overtime()
             if search.harness.is_world:
                 given = search.harness, Path(name), search.keep, late, batch.passed

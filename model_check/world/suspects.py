@@ -77,9 +77,10 @@ def weighted_run(
         effects = [*topic_of("StateMachineSafety").effects, *effects]
     elif finding.signature.key == LOST_WRITE and max(elections, default=0) > previous.until:
         effects = [*topic_of("LeaderCompleteness").effects, *effects]
-    if changes := [it.time for it in finding.moments if it.what == "changed-log"]:
+    if changes := [it for it in finding.moments if it.what == "changed-log"]:
         effects = topic_of("RESTART-LOG").effects
-        events = [it for it in events if it.time <= changes[0]]
+        last = Span(changes[0].server, changes[0].time)
+        events = [it for it in events if it.time <= last.until]
     elif finding.rule.startswith(_OF_STATE_MACHINE) and SHORTENED in needs:
         if any(it.what == "restore" for it in own_events):
             effects = [INSTALLS, *TAKES, *effects]

@@ -386,6 +386,19 @@ def test_a_stall_has_the_last_states(tmp_path):
     ]
 
 
+@pytest.mark.parametrize("is_lost_by_disk", [False, True])
+def test_a_voter_that_restarts_without_a_committed_entry_is_pointed_out(is_lost_by_disk, tmp_path):
+    run = leading("1:v0001 1:v0002").state(2, log="1:v0001 1:v0002").state(1, commit=2)
+    if is_lost_by_disk:  # the file's calls then say more
+        run.note("loss", server=2, life=1, at=0, file="log", form="log")
+    run.restart(2).state(2, log="1:v0001")
+    run.state(3, term=2, role="leader", vote=3, log="1:v0001")
+    (finding,) = run.judged(tmp_path).found
+    remarks = [it.text for it in finding.moments if it.what == "changed-log"]
+    remark = "server 2 comes back with no entry at index 2, where it had v0002 of term 1"
+    assert remarks == ([] if is_lost_by_disk else [remark])
+
+
 def test_a_log_that_a_restart_has_changed_is_pointed_out(tmp_path):
     run = leading("1:v0001 1:v0002").state(2, log="1:v0001 1:v0002").restart(2)
     (finding,) = run.state(2, log="1:v0001 1").judged(tmp_path).found

@@ -7,13 +7,13 @@ verdict.
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
-from itertools import groupby
 from typing import Literal, NamedTuple
 
 from model_check.findings.stall import PROGRESS
 from model_check.world.judges.notes import (
     AppliedNote,
     LifeId,
+    LossNote,
     Note,
     ServerNote,
     StateNote,
@@ -31,7 +31,10 @@ def with_remarks(finding: RunFinding, states: StateJudge, notes: Sequence[Note])
     if finding.rule == PROGRESS:
         remarks += _last_states(states, finding)
     elif finding.rule in _OF_LOGS:
-        remarks += [*_changes_by_restarts(states, notes, finding)][-1:]
+        earlier = [it for it in notes if it.t <= finding.time]
+        changes = [*_changes_by_restarts(states, earlier)]
+        own = [it.moment for it in changes if it.moment.server == finding.server]
+        remarks += (own or [it.moment for it in changes if it.loses_commit])[-1:]
     return replace(finding, moments=(*remarks, *finding.moments))
 
 
@@ -85,27 +88,39 @@ def _state_text(life: ReportedLife) -> str:
     return " ".join(filter(None, parts))
 
 
-def _changes_by_restarts(
-    states: StateJudge, notes: Sequence[Note], finding: RunFinding
-) -> Iterator[Moment]:
-    """Yield each restart before ``finding`` after which its server's log has other entries."""
-    own = [it for it in notes_of(StateNote, notes) if it.server == finding.server and it.log]
-    for _, samples in groupby(own, lambda it: it.life):
-        note = next(samples)
-        before = states.lives.get((note.server, note.life - 1))
+class _LogChange(NamedTuple):
+    """A restart after which a server's log has other entries."""
+
+    moment: Moment
+    loses_commit: bool
+    """Whether a committed entry is gone, although the crash has taken nothing from the files."""
+
+
+def _changes_by_restarts(states: StateJudge, notes: Sequence[Note]) -> Iterator[_LogChange]:
+    """Yield the changes in the order of time."""
+    losses = {note.life_id for note in notes_of(LossNote, notes)}
+    first_logs = dict[LifeId, StateNote]()
+    for note in notes_of(StateNote, notes):
+        if note.log:
+            first_logs.setdefault(note.life_id, note)
+    for note in first_logs.values():
+        last_life = note.server, note.life - 1
+        before = states.lives.get(last_life)
         # An empty log may not be loaded yet, and the first entry may be a placeholder.
-        if not (before and note.log and note.log.add and note.t <= finding.time):
+        if not (before and note.log and note.log.add):
             continue
         loaded = dict(enumerate(note.log.add, note.log.start))
-        changed = (
+        changed = [
             it for it in before.log if it > note.log.first and loaded.get(it) != before.log[it]
-        )
-        index = next(changed, None)
+        ]
         # An entry of a later term may have come from a leader before the first sample.
-        if index is not None and loaded.get(index, (0,))[0] <= before.log[index][0]:
-            now = entry_text(loaded.get(index))
-            then = entry_text(before.log[index])
-            text = (
-                f"server {note.server} comes back with {now} at index {index}, where it had {then}"
-            )
-            yield Moment(note.t, note.line, note.server, text, what="changed-log")
+        if not changed or loaded.get(changed[0], (0,))[0] > before.log[changed[0]][0]:
+            continue
+        index = changed[0]
+        now = entry_text(loaded.get(index))
+        then = entry_text(before.log[index])
+        text = f"server {note.server} comes back with {now} at index {index}, where it had {then}"
+        commits = ((states.commits.get(it), before.log[it]) for it in changed)
+        was_committed = any(commit and commit.entry == entry for commit, entry in commits)
+        moment = Moment(note.t, note.line, note.server, text, what="changed-log")
+        yield _LogChange(moment, was_committed and last_life not in losses)

@@ -43,7 +43,7 @@ type loading struct {
 func (w *world) prepareLoad(it *item) (text string, begin func()) {
 	s := w.server(it.Servers[0])
 	kind := ifElse(s.offers(protocol.Write), protocol.Write, protocol.Propose)
-	text = fmt.Sprintf("clients %s up to %d values at %s, from %s on", kind, it.Count, serverNames(it.Servers), protocol.Value(it.First))
+	text = fmt.Sprintf("clients %s up to %d %s at %s, from %s on", kind, it.Count, ifElse(it.Count == 1, "value", "values"), serverNames(it.Servers), protocol.Value(it.First))
 	// The values from firstProbe on are reserved for the fault-free phase at the end of the run.
 	if !s.offers(kind) || it.First < firstLoaded || it.First+it.Count > firstProbe {
 		return text, nil
