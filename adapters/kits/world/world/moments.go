@@ -71,6 +71,7 @@ func (p *planner) seeChange(s *server, change *protocol.Change, isNewCommit bool
 		return
 	}
 	defer p.wake()
+	p.showsLogs = p.showsLogs || change.Log != nil
 	if isStep := change.Term != nil || change.Vote != nil || change.Log != nil; isStep && p.seesStores() && !p.w.hasFiles() {
 		p.seeStore(s)
 	}

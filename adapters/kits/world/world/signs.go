@@ -76,8 +76,8 @@ type signs struct {
 	links     map[route]*linkSigns
 	ofServers map[*server]*serverSigns
 	tracked   []*trackedWrite
-	// showsValues is set once a value was found in a packet.
-	showsValues bool
+	// showsValues is set once a value was found in a packet, and showsLogs once a state had a log.
+	showsValues, showsLogs bool
 	// awaited is the condition for which a script waits.
 	awaited func() bool
 }
@@ -197,7 +197,7 @@ func (p *planner) seeData(from, to *server, data []byte) (seeArrival func()) {
 
 // seesStores reports whether the servers' files, or else their states, show their steps.
 func (p *planner) seesStores() bool {
-	return p.w.hasFiles() || p.w.has[protocol.State] && !p.w.IsProgram
+	return p.w.hasFiles() || p.showsLogs && !p.w.IsProgram
 }
 
 // seeStore takes a change of a server's stored state. It may be called on a nil planner.
