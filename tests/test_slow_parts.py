@@ -16,6 +16,7 @@ MARKED_PARTS = (
     "installed",
     "quick",
     "programs",
+    "matrix",
     "proofs",
     "site",
     "soundness",

@@ -26,4 +26,6 @@ def result_of(cell: Cell, seed: int, folder: Path) -> str:
             if line.startswith(_SIGHTING):  # shortening takes longer than finding
                 check.send_signal(SIGINT)
     assert check.returncode in _RESULTS, "".join(output)
+    if _RESULTS[check.returncode] == INCONCLUSIVE:
+        print(*output, sep="", file=sys.stderr)
     return _RESULTS[check.returncode]

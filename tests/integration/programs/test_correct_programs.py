@@ -10,7 +10,7 @@ from tests.support.linux_programs import example_harness, needs_supervisor
 pytestmark = needs_supervisor
 
 BLACKOUT = scene_seed("blackout")
-DEAD_CONNECTIONS = scene_seed("dead-connections")
+DEAD_CONNECTIONS = scene_seed("dead-connections", 1)  # those of all servers
 SCENES = {
     "locks-twice": BLACKOUT,
     "stops-a-timer": BLACKOUT,
