@@ -127,7 +127,9 @@ _CUTS = Effect(
 _READS_LOG = Effect(
     "reads the stored log", r"\.read(?:file|all|full|at|lines?)?\(", "entr", name=_LOADER
 )
-_LOSES_LOG = [_unsaved("the log", _GROWS, "prev|leader"), _CUTS, _READS_LOG]
+_WRITES_AHEAD = r"(?:wal|journal|stor[a-z]*)\.(?:append|write|save)"
+_UNSAVED_LOG = _unsaved("the log", _GROWS, rf"\A(?![\s\S]*{_WRITES_AHEAD})[\s\S]*(?:prev|leader)")
+_LOSES_LOG = [_UNSAVED_LOG, _CUTS, _READS_LOG]
 SYNCS = Effect("decides whether to sync", "if.*(?:must|needs?|should)_?sync", "", "before restart")
 INSTALLS = Effect(
     "installs the snapshot",

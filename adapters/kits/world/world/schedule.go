@@ -122,8 +122,8 @@ func (it *item) read(text []byte) (problem string) {
 		return "has a time that is negative, or above a year"
 	case it.Size < 0 || it.Size > 64<<20 || it.Step.Abs() > time.Hour || math.Abs(it.Drift) > 0.5:
 		return "has a size above 64 MiB, a step above an hour, or a drift above 0.5"
-	case it.Clients < 0 || it.Clients > it.Count:
-		return `has more "clients" than its "count", or fewer than none`
+	case it.Clients < 0:
+		return `has a negative number of "clients"`
 	case it.Kind == protocol.CompareAndSet && len(it.Value) != protocol.ValueLength:
 		return `needs a "value" such as "v0017"`
 	case it.Kind == delays && it.Delays == nil, it.Kind == pauses && it.Pauses == nil:
