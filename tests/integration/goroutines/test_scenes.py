@@ -52,3 +52,12 @@ def test_a_scene_whose_situation_does_not_arise_does_not_count(play, name):
 
 def test_the_world_plays_only_scenes_of_the_shared_list(play):
     assert play("read", 0).world.scenes.keys() <= {it.name for it in SCENES}
+
+
+def test_a_backlog_that_shortening_has_cut_can_be_played(play):
+    made = play("read", scene_seed("figure-8", 1))
+    items = made.world.schedule.items
+    assert any(it.get("clients", 0) > 2 for it in items)
+    cut = tuple(it | {"count": 2} if it["kind"] == "load" else it for it in items)
+    again = play("read", made.seed, made.world.schedule._replace(items=cut))
+    assert (again.findings, again.inconclusive_reason) == ([], "")

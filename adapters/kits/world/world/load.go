@@ -49,7 +49,7 @@ func (w *world) prepareLoad(it *item) (text string, begin func()) {
 		return text, nil
 	}
 	return text, func() {
-		clients := cmp.Or(it.Clients, loadClients)
+		clients := cmp.Or(min(it.Clients, it.Count), loadClients)
 		w.loading = &loading{item: it, life: s.life, kind: kind, clients: clients}
 		for client := range clients {
 			w.loadNext(w.loading, fmt.Sprint("k", client))
