@@ -101,4 +101,4 @@ def test_advice_that_a_kit_cannot_follow_is_left_out():
     refusal = read_refusal(json.dumps(note))
     assert refusal.worded(GO_KIT) == "it ends\nbye"
     assert refusal.worded(PROGRAM_KIT) == "it ends: a server must stay in the foreground\nbye"
-    assert PROGRAM_KIT.worded(Advice("report-restores")) == ""
+    assert PROGRAM_KIT.worded(Advice("report-restores-or-log")) == ""
