@@ -124,7 +124,7 @@ func (p *planner) missThousands() {
 }
 
 // crashBehind lets a slow state machine fall far behind the commits, and crashes its server on the way.
-func (p *planner) crashBehind() {
+func (p *planner) crashBehind(crash string) {
 	const entries = 1600
 	w, s := p.w, p.anyOf(p.followers())
 	life, before := s.life, s.life.applications
@@ -134,7 +134,7 @@ func (p *planner) crashBehind() {
 	// In the middle of the backlog, its pages and queues are full.
 	applied := before + entries/4 + p.Intn(entries/2)
 	p.until(longestLoad*w.unit, func() bool { return s.life != life || life.applications >= applied })
-	p.restart(ifElse(p.Chance(0.85), kill, p.hardCrash()), s)
+	p.restart(crash, s)
 	p.stage(item{Kind: slowApply, Servers: ids(s)})
 	if p.awaitUpToDate(s) {
 		w.reach(catchUpScene)

@@ -182,9 +182,10 @@ func scenes() []scene {
 			{play: func(p *planner) { p.missCommands(20<<10, 20<<10, 70<<10, 200<<10) }, needs: []need{padded}, thresholds: []float64{2}},
 			{play: (*planner).missState, needs: []need{padded, snapshots}, servers: []float64{3}, thresholds: []float64{14}},
 			{play: (*planner).missThousands, servers: []float64{3}, thresholds: []float64{600, neverCompacts, neverCompacts}},
-			{play: (*planner).crashBehind, needs: []need{restarts, part(protocol.Applied)}, servers: []float64{3}, thresholds: none},
+			{play: func(p *planner) { p.crashBehind(kill) }, needs: []need{restarts, part(protocol.Applied)}, servers: []float64{3}, thresholds: none},
 			{play: (*planner).breakTransfers, needs: []need{snapshots}, thresholds: []float64{120}, isLast: true},
 			{play: (*planner).missChanges, needs: []need{snapshots, part(protocol.Add)}, servers: []float64{3}, thresholds: low},
+			{play: func(p *planner) { p.crashBehind(p.anyCrash()) }, needs: []need{restarts, part(protocol.Applied)}, servers: []float64{3}, thresholds: none},
 		}},
 		{name: lateSnapshotScene, needs: []need{majority, snapshots, readableMessages}, ways: []way{
 			{play: (*planner).delaySnapshot, thresholds: []float64{12, 20}},
