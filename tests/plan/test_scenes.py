@@ -1,4 +1,4 @@
-"""What the scenes find in a key-value Raft, and what a missed scene costs."""
+"""The scenes find the bugs of a key-value Raft, and a missed main scene prevents a pass."""
 
 import sys
 from dataclasses import replace

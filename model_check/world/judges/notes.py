@@ -79,7 +79,7 @@ class Refusal(Struct, frozen=True, kw_only=True):
 
 
 class RunSettings(Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=True):
-    """What holds for a whole run."""
+    """The settings that stay fixed during a run, such as the size of its cluster."""
 
     servers: Annotated[int, Meta(ge=1, le=15)]
     """The number of first members, unless the project or the adapter fixes that."""

@@ -136,7 +136,7 @@ class Stepped(AdapterServer):
         return repr((self.state(), volatile, unsynced, any(unsynced) and self.durable()))
 
     def durable(self):
-        """What a restart would load."""
+        """Return the state that a restart would load after a power loss."""
         copies = {name: MemoryFile() for name in self.files}
         for name, file in self.files.items():
             copies[name].written = file.written[: file.synced]

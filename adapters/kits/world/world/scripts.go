@@ -42,7 +42,7 @@ func (p *planner) begin(kind string, servers ...*server) *item {
 // separate cuts a group off from all other servers.
 func (p *planner) separate(group ...*server) *item { return p.begin(partition, group...) }
 
-// holdUp keeps the packets from one server to some others on their way.
+// holdUp delays the packets from one server to some others, also those that are already on their way.
 func (p *planner) holdUp(from *server, to ...*server) *item {
 	return p.begin(hold, slices.Concat([]*server{from}, to)...)
 }

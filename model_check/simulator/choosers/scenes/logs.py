@@ -120,13 +120,13 @@ def outage(play: ScenePlay, backlog: int) -> Moves:
     leader, *_, follower = play.order
     start = play.state(leader).log.last_index
     last = start + backlog
-    # A leader may accept only so many writes before it has committed some.
+    # A leader may limit its uncommitted writes, so the backlog grows in rounds.
     while (before := play.state(leader).log.last_index) < last:
         yield from _append_alone(play, leader, min(last - before, WRITES_AT_ONCE))
         play.split(follower)
         yield from play.sync(leader, WRITES_AT_ONCE)
         written = play.state(leader).log.last_index - start
-        # So many steps mean small batches, whose limit this backlog has crossed already.
+        # If each write takes many steps, batches are small, and the backlog already exceeds one.
         is_slow = play.record.position > MOST_STEPS_PER_WRITE * written
         if start + written == before or is_slow or play.is_spent:
             break
