@@ -108,6 +108,11 @@ def test_a_long_computation_is_no_busy_loop(world):
     assert (times(seen), seen["Busy"]) == ([1], "")
 
 
+def test_a_loop_that_keeps_its_progress_on_the_heap_does_not_wait(world):
+    seen = world("progress on the heap", "patient")
+    assert (times(seen), seen["Busy"]) == ([0], "")
+
+
 @pytest.mark.parametrize(
     ("scenario", "kind", "message", "place"),
     [

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/signal"
 	"runtime"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -77,6 +78,12 @@ var scenarios = map[string]func(){
 			mu.Lock()
 			mu.Unlock()
 		}
+		say("done")
+		waitForEver()
+	},
+	"progress on the heap": func() {
+		var word string
+		fmt.Sscan(strings.Repeat("x", 4<<20), &word)
 		say("done")
 		waitForEver()
 	},

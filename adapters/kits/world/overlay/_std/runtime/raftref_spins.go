@@ -1,9 +1,9 @@
 // This file handles a goroutine that computes without passing a point.
 //
-// It may wait for a variable, as in `for !ready.Load() {}`. Signals sample its registers and its
-// stack. Once a sample recurs, further turns of the loop change nothing, so parking the goroutine
-// there keeps the run repeatable. Package scheduler wakes it when others have run. Any other
-// computation ends the process at a limit.
+// It may wait for a variable, as in `for !ready.Load() {}`. Signals sample its registers, its
+// stack, and the objects that those point to. Once a sample recurs, further turns of the loop change
+// nothing, so parking the goroutine there keeps the run repeatable. Package scheduler wakes it when
+// others have run. Any other computation ends the process at a limit.
 
 package runtime
 
@@ -132,20 +132,49 @@ func raftrefSignal(sig uint32, c *sigctxt, gp *g) bool {
 
 // raftrefSample returns a hash of the state of the interrupted goroutine.
 func raftrefSample(c *sigctxt, gp *g) uint64 {
-	hash := raftrefSteps<<32 | uint64(uint32(gp.raftref.Turns))
-	hash = raftrefHash(hash, uintptr(unsafe.Pointer(c.regs())), unsafe.Sizeof(*c.regs()))
+	state := raftrefState{hash: raftrefSteps<<32 | uint64(uint32(gp.raftref.Turns))}
+	state.add(uintptr(unsafe.Pointer(c.regs())), unsafe.Sizeof(*c.regs()), gp)
 	if GOOS == "linux" && GOARCH == "amd64" { // the XMM registers are behind the pointer fpstate
-		hash = raftrefHash(hash, *(*uintptr)(add(unsafe.Pointer(c.regs()), 184))+160, 256)
+		state.add(*(*uintptr)(add(unsafe.Pointer(c.regs()), 184))+160, 256, gp)
 	}
 	// All of a deep stack would take longer than a tick.
-	return raftrefHash(hash, c.sigsp(), min(gp.stack.hi-c.sigsp(), 8<<10))
+	state.add(c.sigsp(), min(gp.stack.hi-c.sigsp(), 8<<10), gp)
+	// A loop may keep its progress only on the heap, as a scanner does.
+	for next := 0; next < state.count; next++ {
+		at := state.pointers[next]
+		span := spanOfHeap(at)
+		end := span.base() + (span.objIndex(at)+1)*span.elemsize
+		state.add(at, min(end-at, 256), gp)
+	}
+	return state.hash
 }
 
-func raftrefHash(hash uint64, start, size uintptr) uint64 {
+// A raftrefState is a hash of some memory, with the first pointers to the heap that were in it.
+type raftrefState struct {
+	hash     uint64
+	pointers [64]uintptr
+	count    int
+}
+
+func (s *raftrefState) add(start, size uintptr, gp *g) {
 	for at := start; at+8 <= start+size; at += 8 {
-		hash = RaftrefNext(&hash) ^ *(*uint64)(unsafe.Pointer(at))
+		word := *(*uintptr)(unsafe.Pointer(at))
+		s.hash = RaftrefNext(&s.hash) ^ uint64(word)
+		// The runtime's own record of the goroutine changes with each signal.
+		if s.count < len(s.pointers) && word != uintptr(unsafe.Pointer(gp)) && spanOfHeap(word) != nil {
+			s.follow(word &^ 7)
+		}
 	}
-	return hash
+}
+
+func (s *raftrefState) follow(pointer uintptr) {
+	for _, known := range s.pointers[:s.count] {
+		if known == pointer {
+			return
+		}
+	}
+	s.pointers[s.count] = pointer
+	s.count++
 }
 
 // raftrefRecurs returns whether the goroutine has come back to an earlier sample. Two equal samples in
