@@ -157,6 +157,8 @@ class PhaseTimers[MessageT: RoutedMessage]:
     def repeated(self) -> Iterator[Timeout]:
         """Yield several election timeouts in a row for each server, until there is a leader."""
         goals = self._goals
+        if not goals.leaders():  # the leases of a deposed leader's followers run out meanwhile
+            self.begin_period()
         silent = goals.up - self._contacts.heard
         for node in filter(silent.__contains__, self.turns):
             # A voter may ignore requests of lower terms, so timeouts that only reach its term do

@@ -94,6 +94,7 @@ def test_a_commit_by_a_refused_request_is_allowed_and_not_hidden(use: str, rule:
         "refused-chunk-after-a-backoff",
         "restart-between-chunks",
         "candidates-take-turns",
+        "lease-of-a-deposed-leader",
         "leader-fails-to-start",
     ],
 )
