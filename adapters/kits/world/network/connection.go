@@ -193,6 +193,7 @@ func (e *endpoint) advance() {
 			return
 		}
 		if !e.reachesPeer() {
+			e.HasSwallowed = e.HasSwallowed || e.isDead
 			e.stall(s)
 			return
 		}

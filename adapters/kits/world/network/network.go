@@ -81,6 +81,8 @@ type Network struct {
 	pruneAt      int
 	dialled      map[address]bool // whether it was ever reached
 	hasRedialled bool
+	// HasSwallowed is set once a dead connection has dropped a segment.
+	HasSwallowed bool
 	// held has the datagrams that wait for a change. Each is sent on by its function.
 	held []func()
 }

@@ -201,11 +201,20 @@ func (p *planner) meetChoices() {
 // loseConnections makes the open connections of some servers dead. Each must be replaced by a new one.
 // It does so several times, since a new leader opens connections that the cluster has not had before.
 func (p *planner) loseConnections(servers []*server) {
-	for range len(p.w.servers) + 1 {
+	w := p.w
+	for range len(w.servers) + 1 {
 		p.stage(item{Kind: deadConnections, Servers: ids(servers...)})
-		p.serve(2*p.w.unit, workload{clientGap: 0.5})
+		p.serve(2*w.unit, workload{clientGap: 0.5})
+		// A server that dials for each request has a connection only while that is under way.
+		if since := p.tick; !w.network.HasSwallowed {
+			p.untilOne(w.unit, servers, func(s *server) bool {
+				return slices.ContainsFunc(w.servers, func(peer *server) bool { return p.link(s, peer).sent > since })
+			})
+		}
 	}
-	p.w.reach(deadConnectionsScene)
+	if w.network.HasSwallowed {
+		w.reach(deadConnectionsScene)
+	}
 }
 
 // keepBusy has no fault. The fault-free phase then counts the servers' connections; see leaks.go.
