@@ -62,6 +62,7 @@ def check(harness, tmp_path, monkeypatch):
         ("keeps-connection", "keeps a dead connection"),
         ("greets-without-deadline", "but with a healthy majority"),
         ("inflight-leak", "has not caught up"),
+        ("reads-need-an-entry", "read.*the last committed entry is compacted"),
         ("leaks", "has ever more open connections"),
         ("swallows-read-error read-errors local", "replicas differ|write.* lost"),
         ("stands-in-memory no-messages", "before its restart, and now is in term"),

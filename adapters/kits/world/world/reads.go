@@ -29,6 +29,18 @@ func (r *recovery) writtenKeys() map[string]bool {
 	return keys
 }
 
+// commitInTerm probes, since a new leader may need a commit in its term before it reads. It does not if the
+// states show that the leader has one: a further write could then only hide that reads hang.
+func (r *recovery) commitInTerm(round int) {
+	leaders := r.those(func(s *server) bool { return s.isUp() && s.life.role == protocol.Leader })
+	isOfItsTerm := func(probe *operation) bool {
+		return probe.isAcknowledged() && probe.At > max(leaders[0].life.roleSince, leaders[0].life.termSince)
+	}
+	if len(leaders) != 1 || !slices.ContainsFunc(r.probes, isOfItsTerm) {
+		r.probe(round)
+	}
+}
+
 // readBack reads each key that has an acknowledged write, so that the history shows a lost one.
 func (r *recovery) readBack() bool {
 	if !r.has[protocol.Read] {
@@ -50,8 +62,8 @@ func (r *recovery) readBack() bool {
 				}
 			}
 		}
-		if round > 0 { // a new leader may need a commit in its term before it reads
-			r.probe(round)
+		if round > 0 {
+			r.commitInTerm(round)
 		}
 	}
 	if r.persistDespiteRemoval(read, func() bool { return len(unread()) == 0 }, nil) {
@@ -95,7 +107,7 @@ func (r *recovery) readAgain() bool {
 			break
 		}
 		// Find a server that reads with the help of writes, and then try it again without them.
-		if !r.persist(r.patience(), func(round int) { r.probe(round); readAt(r.targets(round)...) }, hasRead, nil) {
+		if !r.persist(r.patience(), func(round int) { r.commitInTerm(round); readAt(r.targets(round)...) }, hasRead, nil) {
 			r.stall("no-read", r.those((*server).isUp), "the cluster commits, but answers no more reads%s", r.lastErrors(protocol.Read))
 			return false
 		}

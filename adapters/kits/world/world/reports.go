@@ -19,6 +19,7 @@ import (
 type view struct {
 	role      string
 	roleSince time.Duration
+	termSince time.Duration
 	commit    int64
 	// tornCommit is the commit index in a sample that was dropped, unless a whole one has followed.
 	tornCommit *int64
@@ -109,7 +110,7 @@ func (w *world) changed(s *server, change *protocol.Change) {
 		return
 	}
 	if change.Term != nil {
-		fields["term"] = *change.Term
+		fields["term"], l.termSince = *change.Term, now()
 	}
 	if change.Vote == protocol.NoVote {
 		fields["vote"] = nil

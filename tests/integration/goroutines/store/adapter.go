@@ -80,7 +80,12 @@ func start(s *goroutines.Server) (raft goroutines.Raft, err error) {
 		return err
 	}
 	if !is("no-read") {
-		raft.Read = func(ctx context.Context, key string) (string, error) { return node.Execute(ctx, Operation{Key: key}) }
+		raft.Read = func(ctx context.Context, key string) (string, error) {
+			if state := raft.State(); is("reads-need-an-entry") && state.Commit != 0 && state.Commit == state.FirstIndex {
+				return "", errors.New("the last committed entry is compacted")
+			}
+			return node.Execute(ctx, Operation{Key: key})
+		}
 	}
 	if is("delete") {
 		raft.Delete = func(ctx context.Context, key string) error {
