@@ -2,6 +2,8 @@
 
 import pytest
 
+from model_check.world.judges.effects import skips_repetitions
+from model_check.world.judges.notes import AppliedNote
 from tests.support.world_runs import WorldNotes, healthy
 
 LOST, TWICE = "ClientAnswers/lost-write", "ClientAnswers/repeated-write"
@@ -46,6 +48,18 @@ def test_the_entry_of_a_read_may_hold_its_result(found):
     assert found(run.note("read", key="x").apply(1, "2:v0001")) == []
     run = written("v0001").apply(1, "1:v0001")
     assert found(run.note("read", key="y").apply(1, "2:v0001")) == [TWICE]
+
+
+@pytest.mark.parametrize(("expected", "is_retry"), [("v0001", False), (None, True)])
+def test_the_value_that_a_comparison_expects_is_no_skipped_retry(expected, is_retry):
+    first, again = AppliedNote(server=1, t=1), AppliedNote(server=1, t=2)
+    operations = [
+        {"operation": "set", "key": "x", "value": "v0001"},
+        {"operation": "cas", "key": "x", "value": "v0002", "expected": expected},
+        {"operation": "get", "key": "x", "result": "v0002", "source": "local"},
+    ]
+    applied = [("v0001", first), ("v0002", again), ("v0001", again)]
+    assert skips_repetitions([("v0001", first, again)], applied, operations) == is_retry
 
 
 @pytest.mark.parametrize(

@@ -88,7 +88,8 @@ def skips_repetitions(
     key, and yet the key has another value in the end."""
     keys = {it["value"]: it["key"] for it in operations if it["operation"] == "set"}
     last = {keys.get(value): value for value, _ in sorted(applied, key=lambda it: it[1].t)}
-    repeated = {value for value, _, _ in pairs}
+    # The entry of a compare-and-set may show the value that it expects.
+    repeated = {value for value, _, _ in pairs} - {it.get("expected") for it in operations}
     # Operations with a source are the final looks into the state machines.
     finals = (it for it in operations if "source" in it and it["result"])
     return any(last.get(it["key"]) in repeated - {it["result"]} for it in finals)
