@@ -56,7 +56,7 @@ SCENES = (
     Scene("dead-connections", "connections that swallow all data", 2),
     Scene("crash-amid-writes", "a crash between two steps on a server's files", 2),
     Scene("failed-start", "an error of the disk while a server starts", 1),
-    Scene("removed-leader", "a leader that removes itself", 1),
+    Scene("changed-members", "a change of the members", 1),
     Scene("steady-load", "a long time without faults", 1),
 )
 """All scenes, in the order in which a check first plays them."""

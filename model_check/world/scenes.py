@@ -6,7 +6,7 @@ way, and draws all else. So a scene is repeated, compared with a base and saved 
 """
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from itertools import chain, islice
+from itertools import islice
 
 from model_check.scenes import SCENES, plays
 from model_check.world.sources import RunFinding
@@ -59,11 +59,10 @@ def with_scenes(seeds: Iterable[int], ways: Ways, draws: Iterator[int]) -> Itera
     >>> [scene_of(seed) or seed for seed in planned]
     [('rivals', 0), ('rivals', 2), 0, 1, ('rivals', 0), 2, 3, ('rivals', 2), 4]
     """
-    playable = [scene for scene in SCENES if scene.name in ways]
-    once = plays([scene._replace(plays=len(ways[scene.name])) for scene in playable])
+    playable = [it._replace(plays=len(ways[it.name])) for it in SCENES if it.name in ways]
     played = (
         scene_seed(scene.name, ways[scene.name][number % len(ways[scene.name])], next(draws))
-        for scene, number in chain(islice(once, round_length(ways)), plays(playable))
+        for scene, number in plays(playable)
     )
     yield from islice(played, round_length(ways))
     for number, seed in enumerate(seeds, start=1):

@@ -56,7 +56,7 @@ def test_the_main_scenes_reach_their_goals_in_each_style(style):
 @pytest.mark.expensive
 def test_the_scenes_of_features_reach_their_goals():
     features = "snapshots", "single_server_changes", "conflict_hints"
-    names = "even-split", "late-snapshot", "removed-leader", "figure-8", "minority", "many-lives"
+    names = "even-split", "late-snapshot", "changed-members", "figure-8", "minority", "many-lives"
     assert searched(servers_with(features, 4), *names).scenes == dict.fromkeys(names, True)
 
 

@@ -91,27 +91,52 @@ func (p *planner) breakTransfers() {
 	}
 }
 
-// missChanges lets a follower learn of two new members only from a snapshot. It is then left with one of
-// the first members, with which it had a majority.
-func (p *planner) missChanges() {
-	w, first := p.w, p.members()
-	s := p.catchUp(func() {
-		for _, newcomer := range w.those(func(s *server) bool { return s.status == spare }) {
-			if len(p.members()) < len(first)+2 && p.commitAmong([]*server{p.leader}) != nil {
-				p.call(p.leader, atOnce, item{Kind: protocol.Add, Member: newcomer.id})
-				p.until(3*w.unit, newcomer.isMember)
-			}
-		}
-		p.runLoad(30, 2*w.unit)
-	})
-	others := without(first, s, p.leader)
-	if s == p.leader || len(others) == 0 || !p.settle() {
-		return
+// interruptTransfer lets a follower need a snapshot that is larger than the usual chunks, and disturbs its
+// transfer twice: after a third, and after a further half.
+func (p *planner) interruptTransfer(disturb func(*planner, *server)) {
+	const values, size = 3, 400 << 10
+	w, s := p.w, p.anyOf(p.followers())
+	apart := p.separate(s)
+	for range values {
+		p.writeLarge(p.leader, size)
+		p.awaitAnswers(p.leader)
 	}
-	minority := []*server{s, others[0]}
-	p.separate(minority...)
-	p.readEach(minority, p.commitAmong(without(p.members(), minority...)))
-	p.commitAmong(minority)
+	p.runLoad(3*w.settings.SnapshotThreshold, w.unit)
+	w.runFor(w.unit / 5)
+	p.dropQueued(p.leader, s)
+	p.end(apart)
+	for _, part := range []int{values * size / 3, values * size / 2} {
+		link := p.link(p.leader, s)
+		due := link.bytes + part
+		if !p.until(3*w.unit, func() bool { return link.bytes >= due }) {
+			break
+		}
+		since := p.tick
+		p.until(w.unit/50, func() bool { return p.link(s, p.leader).sent > since })
+		disturb(p, s)
+	}
+	if p.awaitUpToDate(s) {
+		w.reach(catchUpScene)
+	}
+	p.audit(s)
+}
+
+// renewSnapshot lets the leader take a newer snapshot while it waits for a follower's reply.
+func (p *planner) renewSnapshot(s *server) {
+	held := p.holdUp(s, p.leader)
+	p.runLoad(2*p.w.settings.SnapshotThreshold, p.w.unit/4)
+	p.end(held)
+}
+
+// replaceSender separates the leader until a successor has to go on with the transfer to a follower.
+func (p *planner) replaceSender(s *server) {
+	old := p.leader
+	apart := p.separate(old)
+	if winner := p.awaitWinner(3*p.w.unit, without(p.members(), old, s)...); winner != nil {
+		p.awaitVotes(winner)
+		p.setLeader(winner)
+	}
+	p.end(apart)
 }
 
 // missThousands lets the follower miss more entries than a batch, a queue or a segment usually has.

@@ -3,11 +3,7 @@
 
 package main
 
-import (
-	"time"
-
-	"raftref/goroutines/protocol"
-)
+import "time"
 
 // outliveLeader separates the leader with a minority, lets the others commit, and reads at that minority
 // at once. disturb comes with the partition, and returns a fault that ends with the reads, if any.
@@ -151,6 +147,40 @@ func (p *planner) overwriteAcrossSegments() {
 	p.audit(old)
 }
 
+// overwriteAndCrash crashes the deposed leader as it acknowledges the entries that replace its own. Its log
+// was synced up to a higher index before.
+func (p *planner) overwriteAndCrash() {
+	old := p.leader
+	p.crashAtOverwrite(old, p.replaceLeader(func() { p.pileUp(int(p.Pick(6, 12))) }, nothing))
+}
+
+// overwriteBehindSnapshot slows the leader's state machine, so that it takes a snapshot only when its log
+// ends in entries that no other server gets. A store may then begin a new file, or copy those entries.
+func (p *planner) overwriteBehindSnapshot() {
+	w, old := p.w, p.leader
+	entries := w.settings.SnapshotThreshold + 1
+	p.stage(item{Kind: slowApply, Servers: ids(old), Lasts: w.unit / 2, Latency: 2 * w.unit / time.Duration(entries)})
+	p.pileUp(entries)
+	w.runFor(w.unit / 5) // the followers hear of the commit, and so take their snapshots before the conflict
+	p.crashAtOverwrite(old, p.replaceLeader(func() { p.pileUp(int(p.Pick(6, 12))); w.runFor(w.unit / 3) }, nothing))
+}
+
+// crashAtOverwrite lets a deposed leader return, and crashes it once it has acknowledged a new write.
+func (p *planner) crashAtOverwrite(old *server, q bareQuorum) {
+	if q.holders == nil {
+		return
+	}
+	write := p.commitAmong(q.holders)
+	p.dropQueued(old, q.holders...)
+	p.end(q.apart...)
+	if write != nil && p.until(3*p.w.unit, func() bool { return p.holds(old, write) }) {
+		p.w.reach(overwriteScene)
+		p.awaitReply(old, write.since)
+		p.restart(p.hardCrash(), old)
+	}
+	p.audit(old)
+}
+
 // overwriteLarge has more bytes on both sides of the conflict than a small cache or batch holds.
 func (p *planner) overwriteLarge() {
 	write := func() {
@@ -209,51 +239,6 @@ func (p *planner) leadAgain(isReplyLate bool) {
 		p.commitAmong(majority)
 		p.readEach([]*server{p.leader}, write)
 		p.awaitAnswers(p.leader)
-	}
-}
-
-// overwriteChange overwrites a removal at a high index. The successor repeats it, and adds a server, at
-// lower indexes. Then the deposed leader alone reaches a majority, and must lead the right members.
-func (p *planner) overwriteChange() {
-	w, newcomer := p.w, p.anyOf(p.w.those(func(s *server) bool { return s.status == spare }))
-	change := func(kind string, s *server) {
-		p.commit()
-		p.call(p.leader, atOnce, item{Kind: kind, Member: s.id})
-		w.runFor(w.unit)
-	}
-	old, leaver := p.leader, p.followers()[0]
-	behind := p.separate(leaver) // it misses an entry, and so cannot be the successor
-	p.commit()
-	p.dropQueued(old, leaver)
-	apart := p.separate(old)
-	p.end(behind)
-	p.pileUp(loadClients)
-	p.stage(item{Kind: protocol.Remove, Servers: ids(old), Member: leaver.id})
-	if p.commitAmong(p.followers()) == nil {
-		return
-	}
-	p.dropQueued(old, p.leader)
-	p.end(apart)
-	w.runFor(3 * w.unit / 2)
-	if change(protocol.Remove, leaver); newcomer != nil {
-		change(protocol.Add, newcomer)
-	}
-	others := without(w.those(func(s *server) bool { return s.status != spare }), old)
-	// Cut each link between two of the others.
-	for i := range len(others) - 1 {
-		p.stage(item{Kind: cut, Servers: ids(others[i:]...), IsMutual: true, Lasts: 4 * w.unit})
-	}
-	p.stage(item{Kind: partition, Servers: ids(p.leader), Lasts: 3 * w.unit / 2})
-	w.runFor(4 * w.unit)
-}
-
-// removeLeader asks the leader to remove itself, without any fault; see awaitChange.
-func (p *planner) removeLeader() {
-	p.call(p.leader, atOnce, item{Kind: protocol.Remove, Member: p.leader.id})
-	before := len(p.w.operations)
-	p.serve((callTimeout+1)*p.w.unit, workload{clientGap: 1})
-	if len(p.w.operations) > before && p.w.operations[before].Kind == protocol.Remove {
-		p.w.reach(removedLeaderScene)
 	}
 }
 

@@ -75,7 +75,7 @@ func (p *planner) resize() {
 	w := p.w
 	for range len(w.servers) {
 		followers := p.followers()
-		spare := p.anyOf(w.those(func(s *server) bool { return s.status == spare }))
+		spare := p.anyOf(p.spares())
 		switch {
 		case w.pendingChange != nil:
 			return

@@ -33,7 +33,7 @@ const (
 	deadConnectionsScene = "dead-connections"
 	crashAmidWritesScene = "crash-amid-writes"
 	failedStartScene     = "failed-start"
-	removedLeaderScene   = "removed-leader"
+	changedMembersScene  = "changed-members"
 	steadyLoadScene      = "steady-load"
 )
 
@@ -48,6 +48,7 @@ func badClocks(w *world) bool        { return w.mayJump() || w.ClockDrift > 0 }
 func readErrors(w *world) bool       { return w.DiskFaults&protocol.ReadErrors != 0 }
 func readableMessages(w *world) bool { return w.hasDecoded }
 func compaction(w *world) bool       { return w.mayTakeSnapshots() || w.has[protocol.Call] }
+func changes(w *world) bool          { return w.has[protocol.Add] && len(w.Spares) > 0 }
 func part(name string) need          { return func(w *world) bool { return w.has[name] } }
 
 var (
@@ -100,6 +101,12 @@ const (
 // minorityWay returns the way that takes one minority away. The three together have every server.
 func minorityWay(number int, kind string, needs ...need) way {
 	return way{play: func(p *planner) { p.loseMinority(number, kind) }, needs: needs, isLast: true}
+}
+
+// transferWay returns the way that disturbs the transfer of a large snapshot to a follower.
+func transferWay(disturb func(*planner, *server), needs ...need) way {
+	play := func(p *planner) { p.interruptTransfer(disturb) }
+	return way{play: play, needs: append(needs, padded, snapshots), servers: []float64{3}, thresholds: []float64{5}, isLast: true}
 }
 
 // scenes returns all scenes. It is a function because the scripts of random runs refer to it in turn.
@@ -167,6 +174,8 @@ func scenes() []scene {
 			{play: (*planner).overwriteAcrossSegments, servers: []float64{3}, thresholds: none},
 			{play: func(p *planner) { p.leadAgain(lateReply) }, servers: []float64{5}, thresholds: none},
 			{play: func(p *planner) { p.leadAgain(timelyReply) }, servers: []float64{5}, thresholds: none},
+			{play: (*planner).overwriteBehindSnapshot, needs: []need{snapshots, part(protocol.Applied)}, servers: []float64{3}, thresholds: []float64{14, 20}},
+			{play: (*planner).overwriteAndCrash, needs: []need{restarts}, thresholds: high, hasHardDisks: true},
 		}},
 		{name: figure8Scene, needs: []need{majority}, retries: 1, ways: []way{
 			{play: func(p *planner) { p.passOnOldEntries(int(p.Pick(1, 4))) }, thresholds: high},
@@ -184,8 +193,11 @@ func scenes() []scene {
 			{play: (*planner).missThousands, servers: []float64{3}, thresholds: []float64{600, neverCompacts, neverCompacts}},
 			{play: func(p *planner) { p.crashBehind(kill) }, needs: []need{restarts, part(protocol.Applied)}, servers: []float64{3}, thresholds: none},
 			{play: (*planner).breakTransfers, needs: []need{snapshots}, thresholds: []float64{120}, isLast: true},
-			{play: (*planner).missChanges, needs: []need{snapshots, part(protocol.Add)}, servers: []float64{3}, thresholds: low},
 			{play: func(p *planner) { p.crashBehind(p.anyCrash()) }, needs: []need{restarts, part(protocol.Applied)}, servers: []float64{3}, thresholds: none},
+			transferWay(func(p *planner, s *server) { p.restart(p.anyCrash(), s) }, restarts),
+			transferWay(func(p *planner, s *server) { p.dropQueued(p.leader, s) }),
+			transferWay((*planner).renewSnapshot),
+			transferWay((*planner).replaceSender),
 		}},
 		{name: lateSnapshotScene, needs: []need{majority, snapshots, readableMessages}, ways: []way{
 			{play: (*planner).delaySnapshot, thresholds: []float64{12, 20}},
@@ -209,8 +221,12 @@ func scenes() []scene {
 		{name: failedStartScene, needs: []need{majority, restarts, readErrors}, ways: []way{
 			{play: (*planner).failEachRead, servers: []float64{3}, thresholds: []float64{5}},
 		}},
-		{name: removedLeaderScene, needs: []need{majority, part(protocol.Remove)}, ways: []way{
-			{play: (*planner).removeLeader, isLast: true},
+		{name: changedMembersScene, needs: []need{majority}, ways: []way{
+			{play: (*planner).removeLeader, needs: []need{part(protocol.Remove)}, isLast: true},
+			{play: (*planner).missChanges, needs: []need{changes, snapshots}, servers: []float64{3}, thresholds: low, isLast: true},
+			{play: (*planner).crashAmidChanges, needs: []need{changes, restarts}, servers: []float64{3}, thresholds: high, isLast: true},
+			{play: (*planner).deposeAmidChanges, needs: []need{changes}, isLast: true},
+			{play: (*planner).compactChanges, needs: []need{changes, restarts, snapshots}, servers: []float64{3}, thresholds: low, isLast: true},
 		}},
 		{name: steadyLoadScene, ways: []way{
 			{play: (*planner).keepBusy, servers: []float64{3}, seeksLeaks: true, isLast: true},

@@ -247,6 +247,14 @@ func (p *planner) awaitUpToDate(s *server) bool {
 	return false
 }
 
+// awaitReply waits until a server has stored something since some time, and then sent the leader a packet.
+func (p *planner) awaitReply(s *server, since tick) bool {
+	return p.until(p.w.unit, func() bool {
+		stored := p.of(s).stored.tick
+		return stored > since && p.link(s, p.leader).sent > stored
+	})
+}
+
 // votersOf returns the members that have followed a server since some time.
 func (p *planner) votersOf(s *server, since tick) []*server {
 	return slices.DeleteFunc(p.members(), func(voter *server) bool { return p.link(s, voter).followed <= since })

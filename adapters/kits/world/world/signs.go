@@ -34,6 +34,8 @@ type linkSigns struct {
 	arrived stamp
 	// heard is when the newest of the arrived packets was sent.
 	heard tick
+	// bytes counts the data that has arrived.
+	bytes int
 	// overtaken is the arrival of a packet after a newer one.
 	overtaken tick
 	// followed is when the receiver has stored something because of an initiative of the sender.
@@ -172,7 +174,7 @@ func (p *planner) seeData(from, to *server, data []byte) (seeArrival func()) {
 	if !p.seesStores() { // the packet has to stand for the step that has caused it
 		p.seeStore(from)
 	}
-	link, sent := p.link(from, to), p.next().tick
+	link, sent, size := p.link(from, to), p.next().tick, len(data)
 	link.sent = sent
 	carried := slices.DeleteFunc(slices.Clone(p.tracked), func(write *trackedWrite) bool {
 		return !slices.ContainsFunc(write.forms, func(form []byte) bool { return bytes.Contains(data, form) })
@@ -188,6 +190,7 @@ func (p *planner) seeData(from, to *server, data []byte) (seeArrival func()) {
 			link.overtaken = p.tick
 		}
 		link.heard = max(link.heard, sent)
+		link.bytes += size
 		for _, write := range carried {
 			write.arrivals[to] = p.tick
 		}

@@ -191,7 +191,7 @@ def _dead_connections(servers: Servers[Any], backlog: int) -> Iterator[Way]:
         yield Way(partial(network.dead_connections, has_silent_peer=True), heals=True)
 
 
-def _removed_leader(servers: Servers[Any], backlog: int) -> Iterator[Way]:
+def _changed_members(servers: Servers[Any], backlog: int) -> Iterator[Way]:
     if ChangeRequest in servers.events:
         yield Way(logs.removed_leader)
 
@@ -218,7 +218,7 @@ SCRIPTS: Mapping[str, SceneScript] = {
     "lost-reply": SceneScript(goals.lost_reply, _lost_reply),
     "many-lives": SceneScript(goals.many_lives, _many_lives),
     "dead-connections": SceneScript(goals.dead_connections, _dead_connections),
-    "removed-leader": SceneScript(goals.removed_leader, _removed_leader),
+    "changed-members": SceneScript(goals.removed_leader, _changed_members),
     "steady-load": SceneScript(goals.steady_load, _steady_load),
 }
 """The script of each scene, by its name."""
