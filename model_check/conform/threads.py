@@ -59,6 +59,7 @@ from model_check.world.harness import Harness
 from model_check.world.judges.dependency_bugs import dependency_bug_of
 from model_check.world.judges.notes import Omission
 from model_check.world.replay import replay_saved
+from model_check.world.runner.keeper import close_keepers
 from model_check.world.runs import HarnessRun, RunManner, run_and_check
 from model_check.world.scenes import round_length
 from model_check.world.search import (
@@ -207,6 +208,7 @@ class ThreadedCheck:
         options = self.options
         if not self.target.runs_in_world:
             return harness
+        self.session.callback(close_keepers)
         harness = replace(harness, is_world=True, is_program=self.target.is_program)
         return replace(
             harness.with_profile(options.profile),

@@ -10,6 +10,7 @@ from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Literal
+from uuid import UUID, uuid4
 
 from model_check.building.base import BuiltBase
 from model_check.support.advice import Advice
@@ -72,6 +73,9 @@ class Harness:
     """The command on which the servers of an upgrade start; by default, the same adapter."""
     base_revision: str = ""
     """The commit or the directory from which that adapter is built."""
+    identity: UUID = field(default_factory=uuid4, compare=False)
+    """What its copies have in common. Their runs share a loaded adapter, so an edit of the adapter
+    needs a new harness."""
 
     def with_profile(self, profile: Profile | None) -> Harness:
         """Return the harness that allows the deviations of the user's ``profile``, and the built-in

@@ -168,6 +168,7 @@ def start_run(
         has_own_limits=harness.is_world,
         directory=harness.directory,
         writable=harness.writable if harness.is_world else None,
+        sharing=(harness.identity, harness.date, harness.disk_model),
     )
     variables = {"OPTIONS": msgspec.json.encode(options or {}).decode(), **(settings or {})}
     if harness.is_world:

@@ -9,5 +9,6 @@ Most programs run in *virtual time*: the clock jumps ahead whenever all goroutin
 - `process`: makes one run, and kills it if it hangs.
 - `activity`: adds to a line of progress what a long run is doing.
 - `wall`: keeps a user's program from changing other files than those of its run.
+- `keeper`: starts the runs of the world from one process, so that they share its preparations.
 - `series`: makes many runs in parallel, counts them, and gives the reported runs' files a place.
 """

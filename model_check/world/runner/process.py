@@ -24,7 +24,7 @@ from pathlib import Path
 from threading import Event, Thread
 
 from model_check.building.processes import kill_group
-from model_check.world.runner.wall import behind_wall, scratch_directory
+from model_check.world.runner.keeper import Keeper, keeper_for
 
 STANDSTILL = 10.0
 """Seconds without a new line in the files, after which a virtual clock is taken to stand still."""
@@ -61,6 +61,8 @@ class ClusterProgram:
     """Its working directory, if that is not a new one."""
     writable: tuple[Path, ...] | None = None
     """If set, it runs behind the `wall`, and may change these paths besides the run's own."""
+    sharing: object = None
+    """Behind the wall, the runs of a program share a `keeper` as long as this value is equal."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -130,47 +132,51 @@ def run_once(
     )
     for path in wire, notes, activity:
         path.write_bytes(b"")
-    variables = {"WIRE": wire, "NOTES": notes, "ACTIVITY": activity, **settings}
-    environment = _environment(program, spec, variables, work_directory)
+    records = {"RAFT_REF_LAB_WIRE": wire, "RAFT_REF_LAB_NOTES": notes}
+    records["RAFT_REF_LAB_ACTIVITY"] = activity
+    environment = _environment(program, spec, settings, work_directory)
     command = [str(program.binary), *program.arguments]
     if spec.test:
         command += [f"-test.run=^{spec.test}$", f"-test.timeout={TEST_LIMIT}s"]
-    # A student's Raft may write logs here, and the newest lab finds its server program from here.
-    directory = program.root / f"_{spec.name}"
-    for folder in ("", *program.folders):
-        (directory / folder).mkdir()
     with printed.open("wb") as output, ExitStack() as stack:
+        stack.callback(activity.unlink, missing_ok=True)
 
-        def start() -> subprocess.Popen[bytes]:
+        def launch(
+            variables: Mapping[str, str], directory: Path, descriptors: Sequence[int] = ()
+        ) -> subprocess.Popen[bytes]:
             return subprocess.Popen(  # noqa: S603 - the program that was built for this
                 command,
                 cwd=program.directory or directory,
-                env=os.environ | environment,
+                env={**os.environ, **variables},
                 stdin=subprocess.DEVNULL,
                 stdout=output,
                 stderr=subprocess.STDOUT,
+                pass_fds=descriptors,
                 process_group=0,
             )
 
+        process: subprocess.Popen[bytes] | Keeper
         if program.writable is None:
-            process = stack.enter_context(start())
+            # A student's Raft may write logs here, and the newest lab finds its server program
+            # from here.
+            directory = program.root / f"_{spec.name}"
+            for folder in ("", *program.folders):
+                (directory / folder).mkdir()
+            stack.callback(shutil.rmtree, directory, ignore_errors=True)
+            paths = {name: str(path) for name, path in records.items()}
+            process = stack.enter_context(launch(environment | paths, directory))
+            stack.callback(kill_group, process)
         else:
-            scratch = stack.enter_context(scratch_directory())
-            environment["RAFT_REF_LAB_SCRATCH"] = str(scratch)
-            writable = scratch, wire, notes, activity, *program.writable
-            process = stack.enter_context(behind_wall(writable, start))
-        try:
-            is_watched = program.is_virtual and not program.has_own_limits
-            stopped_by = _watch(process, (wire, notes) if is_watched else (), printed, stop)
-        finally:
-            kill_group(process)
-            activity.unlink(missing_ok=True)
-    shutil.rmtree(directory, ignore_errors=True)
+            key = command, program.directory, program.writable, program.sharing, {**os.environ}
+            process = stack.enter_context(keeper_for(key))
+            process.start(launch, environment, records, output, program.writable)
+        is_watched = program.is_virtual and not program.has_own_limits
+        stopped_by = _watch(process, (wire, notes) if is_watched else (), printed, stop)
     noted, notes_by_kind = _read_notes(notes)
     notes.unlink()
     return EndedRun(
         spec=spec,
-        exit_code=process.returncode,
+        exit_code=-signal.SIGKILL if process.returncode is None else process.returncode,
         stopped_by=stopped_by,
         notes=notes_by_kind,
         wire=wire,
@@ -209,7 +215,7 @@ def _read_notes(path: Path) -> tuple[list[tuple[str, str]], dict[str, list[str]]
 
 
 def _watch(
-    process: subprocess.Popen[bytes], records: tuple[Path, ...], printed: Path, stop: Event
+    process: subprocess.Popen[bytes] | Keeper, records: tuple[Path, ...], printed: Path, stop: Event
 ) -> str:
     """Wait for the process. Return the reason to kill it, or an empty text once it has ended.
 

@@ -1,4 +1,4 @@
-"""Starts a run's process so that it and its servers can change only the run's own files.
+"""Starts a run's process so that it and its servers can change only the runs' own files.
 
 A user's Raft runs unchanged in a simulated cluster, and must not write to the real machine. So
 Linux's Landlock restricts the process. The Python kit has the same wall, with the limits that

@@ -6,15 +6,18 @@ import re
 import shutil
 import socket
 import subprocess
-import uuid
+import sys
 from dataclasses import replace
+from pathlib import Path
 
 import psutil
 import pytest
 
 from model_check.world.judges.notes import RunSchedule
+from model_check.world.runner.keeper import close_keepers
 from model_check.world.runs import RefusedSettings, RunManner, run_and_check
-from tests.support.linux_programs import python
+from tests.support.edits import TextEdit
+from tests.support.linux_programs import SCRIPT, program_harness, python
 
 SECOND = 10**9
 SURROUNDINGS = python("""
@@ -190,18 +193,47 @@ def test_a_kernel_that_forbids_tracing_gives_no_verdict(harness, tmp_path):
     assert run.findings == []
 
 
-def test_no_process_outlives_a_run(supervised):
-    mark = f"{uuid.uuid4().int % 10**9}"
-    assert supervised("sh", "-c", f"setsid sleep {mark} & sleep 1; echo started").lines == [
-        "started"
-    ]
-    commands = [
-        it.info["cmdline"] or []
+def living():
+    """Return the command of each process that the current test has started, by its id."""
+    return {
+        it.pid: it.info["cmdline"]
         for it in psutil.process_iter(["cmdline", "environ"])
         if (it.info["environ"] or {}).get("PYTEST_CURRENT_TEST")
         == os.environ["PYTEST_CURRENT_TEST"]
-    ]
-    assert commands == []
+    }
+
+
+def test_only_the_keeper_and_the_loaded_adapter_outlive_a_run(supervised):
+    assert supervised("sh", "-c", "setsid sleep 999 & sleep 1; echo started").lines == ["started"]
+    kept = living()
+    assert {Path(words[0]).name for words in kept.values()} == {"world", Path(sys.executable).name}
+    assert supervised("echo", "again").lines == ["again"]
+    assert living() == kept
+    close_keepers()
+    assert living() == {}
+
+
+def test_a_killed_keeper_is_replaced(supervised):
+    supervised("true")
+    (keeper,) = (it for it in psutil.Process().children() if it.pid in living())
+    keeper.kill()
+    os.waitid(os.P_PID, keeper.pid, os.WEXITED | os.WNOWAIT)
+    assert supervised("echo", "again").lines == ["again"]
+
+
+def test_a_run_does_not_depend_on_the_runs_before_it(tmp_path):
+    slow = TextEdit("adapter.py", "import sys\n", "import sys, time\ntime.sleep(0.25)\n")
+    harness = program_harness(tmp_path / "slow", [SCRIPT], edits=[slow])
+    options = {"command": json.dumps(SURROUNDINGS)}
+    manner = RunManner(is_calm=True, is_detailed=True)
+
+    def output_of_last(*seeds):
+        close_keepers()
+        runs = [run_and_check(harness, it, tmp_path, frozenset(), options, manner) for it in seeds]
+        return runs[-1].files["harness"].read_text(), runs[-1].world.records
+
+    # The adapter is loaded for the seed, or for other settings, or it has described the same ones.
+    assert output_of_last(1) == output_of_last(0, 1) == output_of_last(1, 1)
 
 
 def test_a_program_that_cannot_start_is_an_error_with_its_last_words(supervised):

@@ -64,6 +64,9 @@ func OnIdle(f func()) { onIdle = append(onIdle, f) }
 // Settle returns when all other goroutines are blocked again. It is for the functions of OnIdle.
 func Settle() { scheduler.Settle() }
 
+// Now returns the time as the world knows it; see advance.
+func Now() time.Duration { return time.Duration(output.Now) }
+
 // Send sends a copy of data to the world. It arrives at this instant, even if the process panics.
 func Send(channel Channel, data []byte) {
 	output.Unsent = appendRecord(output.Unsent, kindMessage, channel, data)

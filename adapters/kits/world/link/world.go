@@ -8,10 +8,8 @@ package link
 
 import (
 	"fmt"
-	"os"
 	"os/exec"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -69,9 +67,7 @@ func World(seed uint64) {
 	if !scheduler.Patched {
 		Fail(unpatched)
 	}
-	// The programs that a supervisor has traced die with it, and then become children of the world.
-	const adoptOrphans = 36 // PR_SET_CHILD_SUBREAPER
-	syscall.RawSyscall(syscall.SYS_PRCTL, adoptOrphans, 1, 0)
+	adoptOrphans()
 	scheduler.Seed(seed)
 	scheduler.Drive(func() {
 		for {
@@ -220,23 +216,9 @@ func (p *Process) Kill() {
 	}
 }
 
-func (p *Process) reap() (status syscall.WaitStatus) {
+func (p *Process) reap() syscall.WaitStatus {
 	syscall.Kill(p.pid, syscall.SIGKILL)
-	for {
-		if _, err := syscall.Wait4(p.pid, &status, 0, nil); err != syscall.EINTR {
-			return status
-		}
-	}
-}
-
-// KillOrphans ends the processes that the servers have left, and waits for them.
-func KillOrphans() {
-	children, _ := os.ReadFile("/proc/thread-self/children")
-	for text := range strings.FieldsSeq(string(children)) {
-		if pid, err := strconv.Atoi(text); err == nil {
-			(&Process{pid: pid}).reap()
-		}
-	}
+	return AwaitEnd(p.pid)
 }
 
 func (p *Process) close() {

@@ -83,11 +83,7 @@ func NewRecorder(config Config) *Recorder {
 }
 
 // Describe takes the result of Services from a server.
-func (r *Recorder) Describe(services []byte) {
-	if r.schema.Methods == nil {
-		json.Unmarshal(services, &r.schema)
-	}
-}
+func (r *Recorder) Describe(services []byte) { json.Unmarshal(services, &r.schema) }
 
 // Undecoded returns why the wire lacks messages, or "" if it has all.
 func (r *Recorder) Undecoded() string {

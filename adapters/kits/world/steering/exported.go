@@ -3,13 +3,19 @@
 // runs one goroutine at a time, and so does not take mu.
 package steering
 
-import "time"
+import (
+	"os"
+	"time"
+)
 
 // Setting returns a setting that raft-ref has passed in the environment.
 func Setting(name string) string { return setting(name) }
 
 // Number returns a numeric setting, or 0 if it is not set.
 func Number(name string) int64 { return number(name) }
+
+// Open opens the file that a setting names, for writing.
+func Open(name string) *os.File { return open(name, 0).File }
 
 // Buffer lets the lines of the wire and the notes wait for Flush.
 func Buffer() { bufferSize = 64 << 10 }

@@ -33,8 +33,8 @@ const maxLines = 500000
 var (
 	// mu orders the wire, and guards all state of this package.
 	mu     sync.Mutex
-	wire   = open("WIRE")
-	notes  = open("NOTES")
+	wire   = open("WIRE", os.O_APPEND)
+	notes  = open("NOTES", os.O_APPEND)
 	seed   = number("SEED")
 	random = rand.New(rand.NewSource(seed))
 	noted  = map[string]bool{}
@@ -74,13 +74,18 @@ type recordFile struct {
 // process, since a panic or a failing test then ends the process at once.
 var bufferSize int
 
-// open opens the file that a setting names, for appending. Without the setting, nothing is kept.
-func open(name string) *recordFile {
+// open opens the file that a setting names, for writing. Without the setting, nothing is kept.
+func open(name string, flags int) *recordFile {
 	path := setting(name)
 	if path == "" {
 		path = os.DevNull
 	}
-	file, err := os.OpenFile(path, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0644)
+	// A wall may forbid opening the file of an inherited descriptor again.
+	if number, err := strconv.Atoi(strings.TrimPrefix(path, "/dev/fd/")); err == nil {
+		syscall.CloseOnExec(number)
+		return &recordFile{File: os.NewFile(uintptr(number), path)}
+	}
+	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|flags, 0644)
 	if err != nil {
 		giveUp(err)
 	}

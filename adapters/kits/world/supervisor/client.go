@@ -4,6 +4,7 @@
 //
 // Python and a client library take longer to start than most lives last. So the first supervisor of a run lets the
 // client load the adapter, and leaves it asleep as a fork server. Each life then gets a copy of that process.
+// Under a keeper, so do the lives of later runs; see the world's keeper.go.
 
 package supervisor
 
@@ -11,14 +12,15 @@ import (
 	"encoding/json"
 	"fmt"
 	"hash/crc32"
+	"math"
 	"os"
-	"strconv"
 	"syscall"
 	"time"
 	"unsafe"
 
 	"raftref/goroutines/link"
 	"raftref/goroutines/protocol"
+	"raftref/goroutines/scheduler"
 	"raftref/goroutines/wall"
 )
 
@@ -49,8 +51,8 @@ const (
 	clientID = 999
 	// parkedRegisters is the address at which the fork server has the registers for its copies.
 	parkedRegisters = scratch + page
-	// watchedWorld is the address of its struct pollfd for the end of the world's process.
-	watchedWorld = parkedRegisters + page/2
+	// watchedOwner is the address of its struct pollfd for the end of the process that owns it.
+	watchedOwner = parkedRegisters + page/2
 )
 
 var (
@@ -131,28 +133,33 @@ func startClient(dir string, command []string) {
 	go t.run()
 }
 
-// forkServer returns the id of the run's fork server for a command. If there is none, it starts one.
+// forkServer returns the id of the fork server for a command. If there is none, it starts one.
 func forkServer(dir string, command []string) (pid int) {
 	// The real working directory is that of the server's disk, in the scratch directory of the run.
-	name := fmt.Sprintf("../fork-server-%x", crc32.ChecksumIEEE(fmt.Append(nil, command)))
-	wall.Directly(func() {
-		text, _ := os.ReadFile(name)
-		pid, _ = strconv.Atoi(string(text))
-	})
-	if pid != 0 {
+	const scratchDir, keptDir = "../", "../" + link.KeptDir + "/"
+	name := fmt.Sprintf("fork-server-%x", crc32.ChecksumIEEE(fmt.Append(nil, command)))
+	// Loading may take virtual time, which must not depend on the run that has done it.
+	var worldTime, ownTime time.Duration
+	if scanFile(keptDir+name, &pid, &worldTime, &ownTime) && setup.Describe > 0 {
+		time.Sleep(worldTime - scheduler.Now())
+		scheduler.Advance(ownTime)
+	}
+	if pid != 0 || scanFile(scratchDir+name, &pid) {
 		return pid
 	}
+	// Its owner is the keeper, or else the world. Only the process that describes has the same seed in all runs.
+	owner := uint64(raw(syscall.SYS_GETPPID))
+	isKept := setup.Describe > 0 && scanFile(keptDir+link.KeeperFile, &owner)
 	parked := make(chan int)
 	onFirstRead = func(t *thread) {
-		const allowTracer = 0x59616d61 // PR_SET_PTRACER, which also holds for the world's children
+		const allowTracer = 0x59616d61 // PR_SET_PTRACER, which also holds for the owner's descendants
 		if onFirstRead = nil; len(t.members) > 1 {
 			link.Fail("the adapter starts a thread while it is imported: create its clients in its methods")
 		}
 		put(t.process, parkedRegisters, t.regs)
-		world := uint64(raw(syscall.SYS_GETPPID))
-		t.inject("prctl", allowTracer, world)
+		t.inject("prctl", allowTracer, owner)
 		// The two numbers are a struct pollfd, on which park lets the process sleep.
-		put(t.process, watchedWorld, int32(t.inject("pidfd_open", world)), int32(pollIn))
+		put(t.process, watchedOwner, int32(t.inject("pidfd_open", owner)), int32(pollIn))
 		// The fork server must outlive this supervisor.
 		t.inject("prctl", syscall.PR_SET_PDEATHSIG, 0)
 		t.park()
@@ -161,14 +168,32 @@ func forkServer(dir string, command []string) (pid int) {
 	}
 	newProgram(dir, true).start(command, environment())
 	pid = <-parked
-	wall.Directly(func() { check(os.WriteFile(name, []byte(strconv.Itoa(pid)), 0o600)) })
+	if isKept {
+		printFile(fmt.Sprint(keptDir, pid))
+		printFile(keptDir+name, pid, int64(link.Now()), int64(scheduler.Now()))
+	} else {
+		printFile(scratchDir+name, pid)
+	}
 	return pid
 }
 
-// park stops tracing the fork server. The world kills it. If the world dies first, it wakes up, and crashes.
+// printFile writes numbers to a real file. scanFile reads them, and returns whether it could.
+func printFile(name string, numbers ...any) {
+	wall.Directly(func() { check(os.WriteFile(name, fmt.Append(nil, numbers...), 0o600)) })
+}
+
+func scanFile(name string, numbers ...any) bool {
+	var text []byte
+	wall.Directly(func() { text, _ = os.ReadFile(name) })
+	// Package fmt takes a lock, at which the scheduler would draw from the seed. Saved runs have not.
+	var err error
+	scheduler.Quietly(func() { _, err = fmt.Sscan(string(text), numbers...) })
+	return err == nil
+}
+
+// park stops tracing the fork server. Its owner kills it. If the owner dies first, it wakes up, and crashes.
 func (t *thread) park() {
-	const longestRun = 1_000_000 // in milliseconds
-	t.jump("poll", watchedWorld, 1, longestRun)
+	t.jump("poll", watchedOwner, 1, math.MaxInt32)
 	check(syscall.PtraceDetach(t.tid))
 	delete(threads, t.tid)
 }

@@ -93,8 +93,7 @@ func (t *thread) begin() {
 	// These 16 bytes are a struct sock_fprog: the length and the address of the filter.
 	put(t.process, scratch, uint64(len(code)), scratch+16)
 	put(t.process, scratch+16, code...)
-	// The first call makes the instruction rdtsc fault, so that readCounter can answer it.
-	if t.step("prctl", syscall.PR_SET_TSC, syscall.PR_TSC_SIGSEGV)|t.step("prctl", noNewPrivileges, 1)|t.step("seccomp", setFilter, 0, scratch) != 0 {
+	if t.step("prctl", noNewPrivileges, 1)|t.step("seccomp", setFilter, 0, scratch) != 0 {
 		unsupported("this kernel forbids a filter of system calls", tracingRemedy)
 	}
 	t.run()

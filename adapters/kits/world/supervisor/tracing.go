@@ -107,6 +107,11 @@ func prepareTracing() {
 	raw(syscall.SYS_SCHED_SETAFFINITY, 0, uintptr(len(ownProcessor)), uintptr(unsafe.Pointer(&ownProcessor)))
 	const batch = 3 // SCHED_BATCH, with which a waking thread does not preempt the waker, which is about to sleep
 	raw(syscall.SYS_SCHED_SETSCHEDULER, 0, batch, uintptr(unsafe.Pointer(new(int32))))
+	// The instruction rdtsc must fault in the programs, so that readCounter can answer it. If it did not here
+	// too, each switch would write a control register, which is slow. Go's patched runtime does without it.
+	if raw(syscall.SYS_PRCTL, syscall.PR_SET_TSC, syscall.PR_TSC_SIGSEGV) != 0 {
+		unsupported("this kernel cannot hide the processor's counter", tracingRemedy)
+	}
 	var action signalAction
 	// Each stop would run Go's handler of this signal.
 	raw(syscall.SYS_RT_SIGACTION, uintptr(syscall.SIGCHLD), uintptr(unsafe.Pointer(&action)), 0, 8)

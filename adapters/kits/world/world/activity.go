@@ -21,12 +21,7 @@ type activityLine struct {
 	steps   int
 }
 
-var activity = newActivityLine()
-
-func newActivityLine() activityLine {
-	file, _ := os.OpenFile(steering.Setting("ACTIVITY"), os.O_WRONLY, 0) // a run needs none
-	return activityLine{file: file, byRoute: map[route]int{}}
-}
+var activity = activityLine{file: steering.Open("ACTIVITY"), byRoute: map[route]int{}}
 
 // add counts work on a route, which is a pair of servers. Steps are the scheduler's measure of
 // computation, and a packet counts as a fixed number of them.

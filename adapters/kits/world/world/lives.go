@@ -143,7 +143,6 @@ func environment() []string {
 func (w *world) launch(options link.Options, setup protocol.Setup) *link.Process {
 	setup.Options, setup.SnapshotThreshold = w.options, w.settings.SnapshotThreshold
 	options.Start[link.Server] = []byte(asJSON(setup))
-	options.Receive[link.Messages] = w.recorder.Describe
 	process, err := link.Start(options)
 	if err != nil {
 		w.refuse("the adapter %s cannot be started: %v", options.Command[0], err)
@@ -162,14 +161,31 @@ func decode(data []byte) (report protocol.Report) {
 	return report
 }
 
-// describe gets the adapter's Config from a process that does nothing else.
+// An introduction is what an adapter tells before the cluster starts, and the time that it takes for that.
+type introduction struct {
+	protocol.Description
+	Services []byte
+	Time     time.Duration
+}
+
+// describe gets the adapter's Config, for a cluster of usually this size.
 func (w *world) describe(count int) {
+	key := asJSON([]any{count, w.options, w.settings.SnapshotThreshold})
+	told := kept(key, func() introduction { return w.introduce(count) })
+	time.Sleep(told.Time - now())
+	w.Description = told.Description
+	w.recorder.Describe(told.Services)
+}
+
+// introduce asks a process of the adapter that does nothing else.
+func (w *world) introduce(count int) (told introduction) {
 	s := w.newServer(-1, spare)
 	w.servers = []*server{s}
 	options := link.Options{Command: w.command, Env: environment(), Scheduler: scheduler.Settings{Seed: 1, Rest: time.Millisecond}}
 	s.disk.Connect(&options, disk.Settings{Seed: 1})
 	described := make(chan *protocol.Description, 1)
 	options.Receive[link.Server] = func(data []byte) { described <- decode(data).Description }
+	options.Receive[link.Messages] = func(data []byte) { told.Services = data }
 	options.Receive[link.Network] = func([]byte) {}
 	options.Ended = func(ending link.Ending) {
 		if ending.Kind == link.Refused {
@@ -184,7 +200,7 @@ func (w *world) describe(count int) {
 	s.life = &life{process: w.launch(options, protocol.Setup{Describe: count})}
 	select {
 	case description := <-described:
-		w.Description = *description
+		told.Description, told.Time = *description, now()
 	case <-time.After(time.Minute):
 		w.refuseWith(refusal{Problem: "the adapter never loads", Advice: advise("call-main"), Details: "\n" + s.life.process.Stacks()})
 	}
@@ -194,6 +210,7 @@ func (w *world) describe(count int) {
 	if w.spectra != nil {
 		clear(w.spectra.hits)
 	}
+	return told
 }
 
 // start begins a new life of a server, unless it is up or has left the cluster.

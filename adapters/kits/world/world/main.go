@@ -29,9 +29,11 @@
 //	ACTIVITY     a file for what the run is doing
 //	ANY_WORK     1 leaves only the limit on packets; see work.go
 //	HELLO        1 only checks that the adapter starts, and that its Config is valid
+//	KEEPER       the descriptor of a socket that asks for further runs; see keeper.go
 //
 // The files:
 //
+//	keeper.go    starts one run after another
 //	clock.go     timed actions, and streams of random numbers
 //	lives.go     starts and ends processes, with exits.go and settling.go; reports.go takes their reports
 //	decoder.go   lets a program's adapter decode the servers' traffic
@@ -120,6 +122,9 @@ type world struct {
 func main() {
 	if len(os.Args) < 3 || os.Args[1] != "--" {
 		giveUp("usage: world -- ADAPTER COMMAND...")
+	}
+	if socket := steering.Number("KEEPER"); socket != 0 {
+		keep(int(socket))
 	}
 	seed := uint64(steering.Number("SEED"))
 	link.World(seed)
@@ -213,7 +218,7 @@ func (w *world) exit(code int) {
 		}
 		s.disk.Remove()
 	}
-	link.KillOrphans()
+	link.KillOrphans(keptDir)
 	flushOutput()
 	steering.Flush()
 	os.Exit(code)
