@@ -124,6 +124,7 @@ class HarnessRun:
     world: WorldRun | None = None
     """The checks and the schedule, if the world has made the run."""
     milestones: frozenset[str] = frozenset()
+    manner: RunManner = _USUAL
 
     @property
     def changed_options(self) -> frozenset[str]:
@@ -296,6 +297,7 @@ def run_and_check(
         ),
         world=world,
         milestones=milestones,
+        manner=manner,
     )
 
 

@@ -5,6 +5,7 @@ violations, which form a *group*. The group's *example* is the one run that the 
 
 - `merging`: tells which groups of findings probably have one cause.
 - `shorten`: removes items from the schedule of a finding.
+- `removals`: chooses the items that `shorten` removes next.
 - `attempts`: makes the runs with which `shorten` tests a change.
 - `saved`: the file of a run.
 - `migration`: opens those of earlier releases.

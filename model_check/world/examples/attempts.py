@@ -28,8 +28,9 @@ class Attempts:
     stall that is none, so the caller must `confirm` an example before it reports it.
     """
 
-    def __init__(self, play: PlayRun) -> None:
+    def __init__(self, play: PlayRun, repeat: PlayRun) -> None:
         self._play = play
+        self._repeat = repeat
         self._tried: list[RunSchedule] = []
         self.patience = _SHORT_PATIENCE
         """The `RunSchedule.patience` of an attempt; 0 is the full one."""
@@ -38,12 +39,17 @@ class Attempts:
         self.limit = 0
         """The number of `runs` from which every attempt fails without a run."""
 
+    @property
+    def has_runs(self) -> bool:
+        """Whether the `limit` allows another run."""
+        return self.runs < self.limit
+
     def example_with(
         self, schedule: RunSchedule, group: SimilarViolations
     ) -> SimilarViolations | None:
         """Return ``group`` with the run of ``schedule`` as its example; None if that lacks the
         finding, was tried before, or exceeds the `limit`."""
-        if schedule in self._tried or self.runs >= self.limit:
+        if schedule in self._tried or not self.has_runs:
             return None
         self._tried.append(schedule)
         run = self._play(schedule._replace(patience=self.patience))
@@ -54,12 +60,10 @@ class Attempts:
         return found
 
     def confirm(self, group: SimilarViolations) -> SimilarViolations | None:
-        """Repeat the example with the full patience. If the finding is gone, return None, and begin
-        again: with the full patience, and the first time also with a new budget."""
-        confirmed = shown_by(self._play(schedule_of(group)), group)
+        """Repeat the example, with the full patience if it `needs_patience`. If the finding is
+        gone, return None, and give all further attempts the full patience."""
+        confirmed = shown_by(self._repeat(repetition_of(group)), group)
         if confirmed is None:
-            if self.patience:
-                self.runs = 1
             self.patience = 0
             self._tried = []
         return confirmed
@@ -104,6 +108,19 @@ def schedule_of(group: SimilarViolations) -> RunSchedule:
 def shown_at(group: SimilarViolations) -> int:
     """Return the time in the schedule at which the example shows its worst violation."""
     return int((group.finding.harm or group.finding).time * MILLISECOND)
+
+
+def needs_patience(group: SimilarViolations) -> bool:
+    """Return whether the example shows its violation so late that the patience may matter. Until a
+    wait of the recovery has used up the short patience, a run is the same with the full one."""
+    assert group.run.world is not None
+    waited = (shown_at(group) - schedule_of(group).end) / MILLISECOND
+    return waited >= _SHORT_PATIENCE * group.run.world.election_timeout
+
+
+def repetition_of(group: SimilarViolations) -> RunSchedule:
+    """Return the schedule that repeats the example, and does not wait out a later stall."""
+    return schedule_of(group)._replace(patience=0 if needs_patience(group) else _SHORT_PATIENCE)
 
 
 def losses_of(group: SimilarViolations) -> tuple[LossNote, ...]:

@@ -20,7 +20,7 @@ from model_check.output.files.kinds import SAVED_RUN
 from model_check.output.files.writer import is_stream, write, write_new
 from model_check.support.deadline import Deadline, enforced
 from model_check.support.user_cache import new_result_directory
-from model_check.world.examples.attempts import shown_by
+from model_check.world.examples.attempts import repetition_of, shown_by
 from model_check.world.examples.merging import split_by_losses
 from model_check.world.examples.saved import saved_text
 from model_check.world.examples.shorten import with_needed_losses, with_shorter_example
@@ -30,7 +30,7 @@ from model_check.world.runs import HarnessRun, RunManner, run_and_check
 from model_check.world.sources import FindingSource
 from model_check.world.tally import SimilarViolations
 
-SHORTENING_RUNS = 120, 50, 30, 15
+SHORTENING_RUNS = 90, 35, 20, 10
 """The most runs for shortening the example of the first group, the second, and so on."""
 _SUFFIXES: dict[FindingSource, str] = {
     "wire": "wire.ndjson",
@@ -56,17 +56,20 @@ def shorten_examples(
     limits = chain(SHORTENING_RUNS, repeat(SHORTENING_RUNS[-1]))
     attempts = count(1)
 
-    def play(run: HarnessRun, schedule: RunSchedule) -> HarnessRun:
+    def play(run: HarnessRun, schedule: RunSchedule, *, is_detailed: bool = False) -> HarnessRun:
         deadline.check()
         on_progress(f"shortening finding {place + 1} of {len(groups)}: run {next(attempts)}")
-        return played(run, harness, directory, RunManner(schedule))
+        return played(run, harness, directory, RunManner(schedule, is_detailed=is_detailed))
 
-    def shorter(group: SimilarViolations) -> SimilarViolations:
-        return with_shorter_example(group, partial(play, group.run), next(limits))
+    def shorter(
+        group: SimilarViolations, keep: Callable[[SimilarViolations], None] = lambda _: None
+    ) -> SimilarViolations:
+        attempt = partial(play, group.run)
+        detailed = partial(attempt, is_detailed=True)  # so that saving needs no further run
+        return with_shorter_example(group, attempt, next(limits), keep, repeat=detailed)
 
     for place, group in enumerate([*groups]):
-        keep = partial(groups.__setitem__, place)
-        with_shorter_example(group, partial(play, group.run), next(limits), on_shorter=keep)
+        shorter(group, partial(groups.__setitem__, place))
     for place, group in enumerate([*groups]):
         groups[place], *others = split_by_losses(group, play, shorter)
         groups += others
@@ -128,12 +131,13 @@ def with_saved_runs(
         return played(run, harness, directory, RunManner(schedule))
 
     for group in groups:
-        assert group.run.world is not None
-        manner = RunManner(group.run.world.schedule, is_detailed=True)
+        manner = RunManner(repetition_of(group), is_detailed=True)
         again = None
         try:
             with enforced(deadline), deadline.phase("repeating a run"):
-                again = shown_by(played(group.run, harness, directory, manner), group)
+                is_repeated = group.run.manner == manner
+                run = group.run if is_repeated else played(group.run, harness, directory, manner)
+                again = shown_by(run, group)
                 if again and passed and again.run.files["harness"].stat().st_size:
                     made = played(passed, harness, directory, RunManner(is_detailed=True))
                     passed = None

@@ -4,22 +4,21 @@ The run is one of the *world*, the Go program that simulates a user's cluster. I
 the faults and commands that were injected. A *group* is a set of similar violations, and its
 *example* the run that is shown for them.
 
-Call `with_shorter_example`. It is delta debugging (`model_check.kernel.shortening`) on the *items*
-of the run's schedule, one kind after another, and `Attempts` makes each run. The search is greedy
-and has a budget: the result shows the finding, but may keep items that it does not need.
+Call `with_shorter_example`. It is delta debugging on the *items* of the run's schedule: `Removals`
+chooses those to remove, and `Attempts` makes each run. The search is greedy and has a budget: the
+result shows the finding, but may keep items that it does not need.
 
-Without one item, all later events may shift, so that a crash no longer hits the leader. So an
-attempt that fails is repeated with *loose* items, which follow their *aim*, such as the leader or a
-step on a file, and not their server and time. See the world's ``loose.go``.
+Without one item, all later events may shift, so that a crash no longer hits the leader. So the
+later items of an attempt are *loose*: they follow their *aim*, such as the leader or a step on a
+file, and not their server and time. See the world's ``loose.go``.
 
 A *loss* is unsynced data that a crash has taken; a crash that *spares* the file keeps it. A
 *choice* is an item that settles what Linux leaves open, and a *load* a burst of writes. The
 *patience* is how long a run waits for the cluster to recover; attempts use a short one.
 """
 
-from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
-from random import Random
 from typing import Any
 
 from model_check.kernel.shortening import first_success, in_halves, without_parts
@@ -28,22 +27,23 @@ from model_check.world.examples.attempts import (
     Attempts,
     PlayRun,
     losses_of,
+    needs_patience,
     schedule_of,
     shown_at,
 )
-from model_check.world.judges.notes import CHOICES, COMMANDS, LossNote, RunSchedule
+from model_check.world.examples.removals import Removals
+from model_check.world.judges.notes import LossNote, RunSchedule
 from model_check.world.tally import SimilarViolations
 
 type _Item = dict[str, Any]
+type _Aim = dict[str, Any]
 
 FEW_FAULTS = 5
 """The most faults of an example that counts as short."""
-_SAMPLING = 3
-"""An example that keeps more faults gets this multiple of the budget, for random subsets."""
+_LEAST_GAP = 2
+"""The election timeouts that a later start must save to be worth its run."""
 _RUNS_FOR_LOSSES = 24
 """The runs beyond the budget that find the needed losses, on which stories and causes rest."""
-_RUNS_FOR_CHOICES = 12
-"""The runs beyond the budget that remove choices, since the story names all that remain."""
 _MOST_COST = 8
 """The greatest factor for `_RUNS_FOR_LOSSES`: the cost of a stall, whose losses matter as much."""
 
@@ -53,14 +53,14 @@ def with_shorter_example(
     play: PlayRun,
     most_runs: int,
     on_shorter: Callable[[SimilarViolations], None] = lambda _: None,
+    repeat: PlayRun | None = None,
 ) -> SimilarViolations:
     """Return ``group`` with the shortest example that about ``most_runs`` runs find. ``on_shorter``
-    gets each result on the way, which the caller can keep in case of an interrupt."""
-    shortener = _Shortener(group, play, on_shorter)
-    shortener.shorten(most_runs)
-    shortener.sample(most_runs)
+    gets each result on the way, which the caller can keep in case of an interrupt. ``repeat``
+    makes the runs that confirm a result, in place of ``play``."""
+    shortener = _Shortener(group, Attempts(play, repeat or play), on_shorter)
     if most_runs:
-        shortener.settle_losses()
+        shortener.shorten(most_runs)
     return shortener.confirmed
 
 
@@ -69,7 +69,7 @@ def with_needed_losses(group: SimilarViolations, play: PlayRun) -> SimilarViolat
     tell them within their budget."""
     if group.lost_files is not None or not losses_of(group):
         return group
-    shortener = _Shortener(group, play, may_loosen=False)
+    shortener = _Shortener(group, Attempts(play, play), may_loosen=False)
     shortener.settle_losses()
     remaining = shortener.confirmed.lost_files
     if remaining is None:
@@ -85,84 +85,64 @@ class _Shortener:
     def __init__(
         self,
         group: SimilarViolations,
-        play: PlayRun,
+        attempts: Attempts,
         on_shorter: Callable[[SimilarViolations], None] = lambda _: None,
         *,
         may_loosen: bool = True,
     ) -> None:
-        self._attempts = Attempts(play)
+        self._attempts = attempts
         self._on_shorter = on_shorter
         self._may_loosen = may_loosen
         self._best = group
         """The shortest example so far."""
         self.confirmed = group
-        """The shortest example that a run with the full patience has shown."""
+        """The shortest example that a repetition has shown."""
 
     @property
     def _schedule(self) -> RunSchedule:
         return schedule_of(self._best)
 
     def shorten(self, most_runs: int) -> None:
-        """Repeat the steps while they help, until ``most_runs`` runs are made in all."""
+        """Take all steps, of which the removals get ``most_runs`` runs."""
         attempts = self._attempts
-        # Each step has its share of the runs that are left. One without any has runs of its own.
-        steps = [
-            (self._cut_end, 1),
-            (self._remove_choices, 0),
-            (self._lighten_loads, 1),
-            (self._start_later, 0.25),
-            (self._remove_faults, 0.7),
-            (self._kill_instead, 0),
-            (self._spare_files, 0),
-            (self._remove_commands, 1),
-        ]
-        before = None
-        while (self._schedule, attempts.patience) != before and attempts.runs < most_runs:
-            before = self._schedule, attempts.patience
-            for step, share in steps:
-                attempts.limit = attempts.runs + int(max(most_runs - attempts.runs, 0) * share)
-                step()
-                if 2 * len(self._schedule.faults) < len(schedule_of(self.confirmed).faults):
-                    self._confirm()  # an interrupt would lose much
-            self._confirm()
-
-    def sample(self, most_runs: int) -> None:
-        """While the example has many faults, try random subsets of them, and shorten each that
-        works. If a finding needs luck, too, removing one fault fails as often as removing many."""
-        while len(self._schedule.faults) > FEW_FAULTS:
-            self._attempts.limit = most_runs * _SAMPLING
-            subsets = _distant_faults(self._best, self._attempts.limit, self._attempts.runs)
-            found = first_success(self._without(self._best, it, gap=0) for it in subsets)
-            if found is None:
-                return
-            self._best = found
-            self.shorten(self._attempts.runs + most_runs // 3 + 1)
+        attempts.limit = most_runs
+        if needs_patience(self._best) and not self._try(self._schedule):
+            attempts.patience = 0
+        first_fault = min((it["at"] for it in self._schedule.faults), default=0)
+        for _ in "with a short patience", "with the full one":
+            attempts.limit = attempts.runs + most_runs
+            self._cut_end()
+            self._lighten_loads()
+            self._start_later(first_fault, _last_faults(self._schedule))
+            self._remove_items()
+            attempts.limit = attempts.runs + 1
+            self._start_later(first_fault, self._schedule.faults[:1])
+            self._kill_instead()
+            self._spare_files()
+            is_last = not attempts.patience
+            if self._confirm() or is_last:
+                break
+        self.settle_losses()
 
     def settle_losses(self) -> None:
         """Find the needed losses, unless they are known for the present schedule."""
         for _ in "with a short patience", "with the full one":
             if self.confirmed.lost_files is None:
-                self._best = self.confirmed
                 self._spare_files()
                 self._confirm()
 
-    def _confirm(self) -> None:
-        """Make the best example the confirmed one, or else go back to that."""
+    def _confirm(self) -> bool:
+        """Make the best example the confirmed one, and return True; or else go back to that."""
         is_same_run = self._best.run is self.confirmed.run
         confirmed = self._best if is_same_run else self._attempts.confirm(self._best)
-        if confirmed is not None:
-            self.confirmed = confirmed
-            self._on_shorter(confirmed)
-        self._best = self.confirmed
+        self._best = self.confirmed = confirmed or self.confirmed
+        self._on_shorter(self.confirmed)
+        return confirmed is not None
 
     # --- steps ---------------------------------------------------------------------------------
 
     def _cut_end(self) -> None:
         """End the faults as early as possible. The run stays the same until then, so bisect."""
-        if not self._attempts.runs:  # a replay notes more aims than the run of a search
-            is_repeated = self._try(self._schedule)
-            if not is_repeated:
-                self._attempts.patience = 0
         prefixes = _prefixes(self._best)
         low = 0
         high = len(prefixes)
@@ -174,25 +154,35 @@ class _Shortener:
             else:
                 low = middle + 1
 
-    def _remove_choices(self) -> None:
-        self._attempts.limit += _RUNS_FOR_CHOICES
-        self._remove_in_halves(lambda group: _items_of(group, CHOICES), self._without)
-
     def _lighten_loads(self) -> None:
         first_success(map(self._try, _lighter_loads(self._schedule)))
 
-    def _start_later(self) -> None:
-        """Drop the time from the first fault to a later one. Some faults only pick a leader."""
-        first, *later = sorted({it["at"] for it in self._schedule.faults}) or [0]
-        for start in reversed(later):
-            skipped = [it for it in self._schedule.items if first <= it["at"] < start]
-            found = self._without(self._best, skipped, gap=start - first)
-            if found is not None:
-                self._best = found
+    def _start_later(self, first: int, faults: Iterable[_Item]) -> None:
+        """Drop the time from ``first`` to one of the ``faults``, which makes all runs shorter."""
+        assert self._best.run.world is not None
+        least = _LEAST_GAP * self._best.run.world.election_timeout * MILLISECOND
+        for start in (it["at"] for it in faults if it["at"] - first > least):
+            gap = start - first
+            items = {
+                place: it if it["at"] < first else it | {"at": it["at"] - gap}
+                for place, it in enumerate(self._schedule.items)
+                if not first <= it["at"] < start
+            }
+            if self._take(self._loosely(self._best, items, since=first, earlier=gap)):
                 return
 
-    def _remove_faults(self) -> None:
-        self._remove_in_halves(lambda group: schedule_of(group).faults, self._without)
+    def _remove_items(self) -> None:
+        removals = Removals(self._best)
+        while self._attempts.has_runs and (places := removals.most_promising()):
+            before = self._best
+            items = dict(enumerate(self._schedule.items))
+            since = min(items.pop(place)["at"] for place in places)
+            if not self._take(self._loosely(before, items, since)):
+                removals.note_failure(places)
+                continue
+            if shown_at(self._best) < _last_item_before(before):  # it has made more items idle
+                self._cut_end()
+            removals.note_success(places, len(self._schedule.items))
 
     def _kill_instead(self) -> None:
         """Turn power losses into kills, which lose nothing."""
@@ -225,9 +215,6 @@ class _Shortener:
         if self._attempts.runs < self._attempts.limit:
             self._best = replace(self._best, lost_files=losses_of(self._best))
 
-    def _remove_commands(self) -> None:
-        self._remove_in_halves(lambda group: _items_of(group, COMMANDS), self._without)
-
     # --- attempts ------------------------------------------------------------------------------
 
     def _remove_in_halves[PartT](
@@ -239,50 +226,51 @@ class _Shortener:
 
     def _try(self, schedule: RunSchedule) -> bool:
         """Make the run of ``schedule``, and return whether it has become the best example."""
-        found = self._attempts.example_with(schedule, self._best)
-        self._best = found or self._best
-        return found is not None
+        return self._take(self._attempts.example_with(schedule, self._best))
 
-    def _without(
-        self, group: SimilarViolations, removed: Sequence[_Item], gap: int | None = None
+    def _take(self, found: SimilarViolations | None) -> bool:
+        """Make ``found`` the best example, and return whether it is one."""
+        if found is None:
+            return False
+        self._best = found
+        if not (self._attempts.patience and needs_patience(found)):
+            self._on_shorter(found)
+        return True
+
+    def _loosely(
+        self, group: SimilarViolations, items: Mapping[int, _Item], since: int, earlier: int = 0
     ) -> SimilarViolations | None:
-        """Try without some items, first exactly and then with the later items loose. With a
-        ``gap``, those are only tried loose, and that much earlier."""
+        """Try ``items``, by their places in the example, with an end that is ``earlier``. Those
+        ``since`` a time follow the leader. Only a second attempt lets crashes wait for their steps
+        on files, since such a crash may take an earlier step of the same kind."""
         schedule = schedule_of(group)
-        shift = gap or 0
-        aims = group.run.world.aims if group.run.world else ()
-        exact = tuple(it for it in schedule.items if it not in removed)
-        loose = tuple(
-            it | {"aim": note.aim, "at": it["at"] - shift} if it["at"] >= removed[0]["at"] else it
-            for it, note in zip(schedule.items, aims, strict=False)
-            if it not in removed
-        )
-        variants = [exact] if gap is None else []
-        if loose:
-            variants.append(loose)
-        schedules = (schedule._replace(end=schedule.end - shift, items=items) for items in variants)
-        return first_success(self._attempts.example_with(it, group) for it in schedules)
+        notes = group.run.world.aims if group.run.world and self._may_loosen else ()
+        aims = {place: it.aim for place, it in enumerate(notes)}
+        leaders = {place: _without_step(aim) for place, aim in aims.items()}
+
+        def attempt(aims: Mapping[int, _Aim]) -> SimilarViolations | None:
+            loose = tuple(
+                it | {"aim": aims[place]} if place in aims and it["at"] >= since else it
+                for place, it in items.items()
+            )
+            changed = schedule._replace(end=schedule.end - earlier, items=loose)
+            return self._attempts.example_with(changed, group)
+
+        return attempt(leaders) or attempt(aims)
 
     def _with_crashes(
         self, group: SimilarViolations, changed: Iterable[_Item]
     ) -> SimilarViolations | None:
         """Try with items in which some crashes have ``changed``. A server then comes back with
-        other files, and a later fault may only miss its aim. So a second attempt makes it loose."""
-        schedule = schedule_of(group)
-        items = tuple(changed)
-        first_change = min((it["at"] for it in items if it not in schedule.items), default=None)
-        if first_change is None:
-            return None
-        found = self._attempts.example_with(schedule._replace(items=items), group)
-        aims = group.run.world.aims if group.run.world else ()
-        has_later_fault = schedule.faults[-1]["at"] > first_change
-        if found is not None or not (self._may_loosen and aims and has_later_fault):
-            return found
-        loose = tuple(
-            it | {"aim": note.aim} if it["at"] > first_change else it
-            for it, note in zip(items, aims, strict=True)
-        )
-        return self._attempts.example_with(schedule._replace(items=loose), group)
+        other files, so the later items are loose."""
+        items = dict(enumerate(changed))
+        old = schedule_of(group).items
+        times = [it["at"] for place, it in items.items() if it != old[place]]
+        return self._loosely(group, items, since=min(times) + 1) if times else None
+
+
+def _without_step(aim: _Aim) -> _Aim:
+    return {name: value for name, value in aim.items() if name != "step"}
 
 
 def _items_of(group: SimilarViolations, kinds: Collection[str]) -> list[_Item]:
@@ -300,8 +288,7 @@ def _prefixes(group: SimilarViolations) -> list[RunSchedule]:
     or after the violation. The shortest comes first."""
     schedule = schedule_of(group)
     violation = shown_at(group)
-    last_item = max((it["at"] for it in schedule.items if it["at"] <= violation), default=0)
-    times = sorted({last_item, violation, *(it["at"] for it in schedule.faults)})
+    times = sorted({_last_item_before(group), violation, *(it["at"] for it in schedule.faults)})
     ends = (time + MILLISECOND for time in times if time <= violation)
     return [
         schedule._replace(end=end, items=tuple(it for it in schedule.items if it["at"] < end))
@@ -310,21 +297,16 @@ def _prefixes(group: SimilarViolations) -> list[RunSchedule]:
     ]
 
 
-def _distant_faults(group: SimilarViolations, draws: int, seed: int) -> Iterator[list[_Item]]:
-    """Yield random sets of faults to remove. A fault is the likelier in a set, the further it is
-    from a crash that loses data, or else from the last fault."""
-    faults = [*enumerate(schedule_of(group).faults)]
-    random = Random(seed)  # noqa: S311 - no secret
-    lossy = {loss.at for loss in losses_of(group)}
-    centers = [place for place, it in faults if it["at"] in lossy] or [len(faults) - 1]
-    for _ in range(draws):
-        # Taking the later of two draws favours late crashes. `chance` is the probability that a
-        # fault next to the center stays; it falls with the distance.
-        center = max(random.choices(centers, k=2))
-        chance = random.uniform(0.7, 0.95)
-        distant = [it for place, it in faults if random.random() > chance ** abs(place - center)]
-        if distant:
-            yield distant
+def _last_item_before(group: SimilarViolations) -> int:
+    """Return the time of the last item up to the example's violation."""
+    times = (it["at"] for it in schedule_of(group).items)
+    return max((at for at in times if at <= shown_at(group)), default=0)
+
+
+def _last_faults(schedule: RunSchedule) -> list[_Item]:
+    """Return the last fault, the last but one, the last but three, and so on."""
+    faults = schedule.faults
+    return [faults[-(1 << power)] for power in range(len(faults).bit_length())]
 
 
 def _lighter_loads(schedule: RunSchedule) -> Iterator[RunSchedule]:

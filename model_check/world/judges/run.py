@@ -140,6 +140,8 @@ class WorldRun:
     difference: Difference | None = None
     servers: int = 0
     spares: int = 0
+    election_timeout: float = 0
+    """In milliseconds."""
     cost: int = 1
     """The number of usual runs that take as long. The world waits long to report a stall."""
     schedule: RunSchedule | None = None
@@ -294,6 +296,7 @@ class _Judges:
             milestones=self._milestones(),
             servers=len(world.servers),
             spares=len(world.spares or ()),
+            election_timeout=world.election_timeout_ms,
             cost=_COST_OF_LIMIT if declined.prevents_pass else _cost(world, self._notes),
             schedule=_schedule(ended, world) if is_detailed else None,
             aims=[*notes_of(AimNote, self._notes)] if is_detailed else (),
