@@ -40,6 +40,7 @@ from model_check.explain.commands import replay_command
 from model_check.output.answer import Answer
 from model_check.output.files.kinds import COVERAGE
 from model_check.plan.search import PlayedSchedules
+from model_check.support.deadline import interrupts_confined
 from model_check.support.user_cache import user_cache
 from raft_ref.entry import FINDINGS_DIRECTORY
 
@@ -113,10 +114,11 @@ def _conform(target: Target, options: _ConformOptions) -> int:
             raise
     if outcome.status == "inconclusive":
         explain_slowness()
-    exit_code = options.sinks.write(
-        outcome, schedule_path=options.schedule_path, junit_path=junit_path
-    )
-    shutil.rmtree(sightings.directory, ignore_errors=True)
+    with interrupts_confined():
+        exit_code = options.sinks.write(
+            outcome, schedule_path=options.schedule_path, junit_path=junit_path
+        )
+        shutil.rmtree(sightings.directory, ignore_errors=True)
     return exit_code
 
 

@@ -48,7 +48,7 @@ from model_check.findings.settings import settings_phrase
 from model_check.findings.signature import Signature
 from model_check.locating.locator import Locator
 from model_check.support.advice import Advice
-from model_check.support.deadline import Deadline, enforced
+from model_check.support.deadline import Deadline, enforced, interrupts_confined
 from model_check.world.against import ThreadedBase
 from model_check.world.calm import CALM_RUNS, Calibration, calibrated
 from model_check.world.controls import control_results
@@ -137,14 +137,15 @@ class ThreadedCheck:
         search = replace(search, without_upgrades=self._without_upgrades(base))
         search = replace(search, on_finding=partial(self._show_finding, search))
         search = replace(search, before_shortening=self._build_probes)
-        result = self._with_baseline_updated(self._named_result(search))
-        result = self._with_controls(result, harness, doubt)
-        if not (result.inconclusive_reasons or any(it.fails for it in result.causes)):
-            untested = result.adequacy(options.allow_untested).reason
-            result = replace(result, inconclusive_reasons=[untested] if untested else [])
-        outcome = self._outcome(ThreadedWork(result=result, wire_doubt=doubt))
-        reached_code = measurement.finish(fails=bool(outcome.causes))
-        return self._located(replace(outcome, reached_code=reached_code), base)
+        with interrupts_confined():  # no finding must be lost
+            result = self._with_baseline_updated(self._named_result(search))
+            result = self._with_controls(result, harness, doubt)
+            if not (result.inconclusive_reasons or any(it.fails for it in result.causes)):
+                untested = result.adequacy(options.allow_untested).reason
+                result = replace(result, inconclusive_reasons=[untested] if untested else [])
+            outcome = self._outcome(ThreadedWork(result=result, wire_doubt=doubt))
+            reached_code = measurement.finish(fails=bool(outcome.causes))
+            return self._located(replace(outcome, reached_code=reached_code), base)
 
     def replay_seed(self) -> ThreadedOutcome:
         """Return the outcome of the one run that the seed and the settings of `options` choose."""

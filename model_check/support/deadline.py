@@ -164,6 +164,59 @@ class Deadline:
             self.finished_count += 1
 
 
+class _Confinement:
+    """The handler of Ctrl-C and SIGTERM in `interrupts_confined`."""
+
+    def __init__(self) -> None:
+        self.is_open = False
+        """Whether the present work may be interrupted."""
+        self.interrupted_at: float | None = None
+
+    def __call__(self, _signal: int, _frame: FrameType | None) -> None:
+        earlier = self.interrupted_at
+        # A wrapper that passes on the terminal's signal makes it come twice.
+        if earlier is not None and monotonic() - earlier < REPEAT:
+            return
+        self.interrupted_at = monotonic()
+        if self.is_open or earlier is not None:
+            raise KeyboardInterrupt
+
+
+@contextmanager
+def interrupts_confined() -> Iterator[None]:
+    """Let Ctrl-C and SIGTERM end only work in `enforced`: the present one, and each later one at
+    its start. The code between such work can then hand on its findings undisturbed.
+
+    If another interrupt comes `REPEAT` seconds later, it ends any work.
+    """
+    if current_thread() is not main_thread():
+        yield
+        return
+    confinement = _Confinement()
+    handlers = {it: signal.signal(it, confinement) for it in (signal.SIGINT, signal.SIGTERM)}
+    try:
+        yield
+    finally:
+        for number, handler in handlers.items():
+            signal.signal(number, handler)
+
+
+@contextmanager
+def _open_to_interrupts() -> Iterator[None]:
+    confinement = signal.getsignal(signal.SIGINT)
+    if not (isinstance(confinement, _Confinement) and current_thread() is main_thread()):
+        yield
+        return
+    was_open = confinement.is_open
+    try:
+        confinement.is_open = True
+        if confinement.interrupted_at is not None:
+            raise KeyboardInterrupt
+        yield
+    finally:
+        confinement.is_open = was_open
+
+
 @contextmanager
 def enforced(deadline: Deadline | None) -> Iterator[None]:
     """Interrupt the main thread by a signal if it does not notice the deadline.
@@ -172,7 +225,14 @@ def enforced(deadline: Deadline | None) -> Iterator[None]:
 
     Raises:
         OutOfTime: at any point, soon after the deadline.
+        KeyboardInterrupt: at once, after an interrupt in `interrupts_confined`.
     """
+    with _alarm_after(deadline), _open_to_interrupts():
+        yield
+
+
+@contextmanager
+def _alarm_after(deadline: Deadline | None) -> Iterator[None]:
     left = None if deadline is None else deadline.left
     has_timer = current_thread() is main_thread() and hasattr(signal, "setitimer")
     if deadline is None or left is None or not has_timer:

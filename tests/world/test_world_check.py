@@ -3,9 +3,11 @@
 import errno
 import json
 import shlex
+import signal
 from dataclasses import replace
 from itertools import islice, product
 from pathlib import Path
+from pkgutil import resolve_name
 from xml.etree import ElementTree
 
 import jsonschema
@@ -133,6 +135,36 @@ def test_an_interrupt_blames_neither_the_budget_nor_the_adapter(command, answer,
     text = flat(answer(4, command))
     assert text.startswith("inconclusive: stopped by")
     assert "run it again, and let it finish" in text
+
+
+@pytest.mark.parametrize(
+    "place",
+    [
+        "world.batch.Batch.new_groups",
+        "world.search.shorten_examples",
+        "world.examples.keeping.played",
+        "world.examples.keeping.saved_text",
+        "conform.measurement.Measurement.finish",
+        "cli.sinks.Sinks.write",
+    ],
+)
+@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
+def test_an_interrupt_after_a_finding_reports_it(place, number, world, answer, monkeypatch):
+    work = resolve_name(f"model_check.{place}")
+
+    def interrupted(*arguments, **options):
+        try:
+            signal.raise_signal(number)
+        finally:  # as from a wrapper that passes on the terminal's signal
+            signal.raise_signal(number)
+        return work(*arguments, **options)
+
+    world(forgetting().given())
+    with monkeypatch.context() as patches:
+        patches.setattr(f"model_check.{place}", interrupted)
+        text = answer(1, CONFORM)
+    assert text.startswith("violates")
+    assert run(replay_in(text)) == 1
 
 
 def test_saved_runs_replace_no_file_of_the_user(world, report):
@@ -496,7 +528,9 @@ def test_shortening_keeps_just_the_items_that_the_finding_needs():
     def has_needed(schedule):
         return all(item in schedule.items for item in needed)
 
-    assert shortest_of(first, has_needed)[0] == RunSchedule(items[17]["at"] + 10**6, needed)
+    shortest, runs = shortest_of(first, has_needed)
+    assert shortest == RunSchedule(items[17]["at"] + 10**6, needed)
+    assert runs <= 30
     assert shortest_of(first, has_needed, most_runs=8)[1] <= 3 * 8
 
 
