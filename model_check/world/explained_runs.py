@@ -18,7 +18,7 @@ import msgspec
 from model_check.findings.base import kind_of
 from model_check.findings.stall import PROGRESS
 from model_check.locating.slicing import ProbedStep
-from model_check.world.examples.attempts import MILLISECOND, schedule_of
+from model_check.world.examples.attempts import MILLISECOND, needs_patience, schedule_of
 from model_check.world.harness import Harness
 from model_check.world.judges.file_calls import REPORTING
 from model_check.world.judges.notes import RunSchedule
@@ -93,8 +93,8 @@ class Explainer:
         return replace(self, harness=replace(self.harness, command=command))
 
     def repetition(self, group: SimilarViolations) -> ExplainedRun:
-        """Return the example's run. A stall is not waited out if it shows earlier, too."""
-        if group.finding.rule == PROGRESS:
+        """Return the example's run. No stall is waited out if the finding shows earlier, too."""
+        if group.finding.rule == PROGRESS or not needs_patience(group):
             hasty = self.changed(group, schedule_of(group))
             if hasty.finding_like(group.finding):
                 return hasty

@@ -8,7 +8,7 @@ from model_check.conform.answer.threads.story import steps_of
 from model_check.findings.signature import Signature
 from model_check.output.text import key_steps
 from model_check.world.examples.shorten import with_needed_losses, with_shorter_example
-from model_check.world.judges.notes import AimNote, LossNote, RunSchedule
+from model_check.world.judges.notes import CHOICES, AimNote, LossNote, RunSchedule
 from model_check.world.judges.run import WorldRun
 from model_check.world.runs import HarnessRun
 from model_check.world.sources import RunFinding
@@ -89,6 +89,21 @@ def test_a_warning_about_a_file_keeps_its_crash_even_if_that_has_lost_nothing(st
 )
 def test_another_line_after_a_needed_loss_counts_if_it_is_unusual(story, printed, usual, is_shown):
     assert (printed in story(needed=["wal/7"], printed=printed, usual=usual)) == is_shown
+
+
+def test_the_last_election_and_the_needed_faults_come_before_the_choices_of_linux(tmp_path):
+    notes = healthy()
+    for kind in CHOICES:
+        notes.item(kind, f"{kind}, as Linux allows")
+    for number in range(6):
+        notes.item("partition", f"partition {number} begins")
+    notes.state(2, term=2, role="leader").state(3, term=2, role="leader")
+    judged = notes.judged(tmp_path)
+    run = HarnessRun(findings=judged.found, files={}, world=judged.world, **RUN)
+    group = SimilarViolations(run=run, finding=judged.found[0], run_bits=1, needs=frozenset())
+    told = "\n".join(it.text for it in key_steps(steps_of(group), 8))
+    assert "server 1 becomes leader of term 1" in told
+    assert told.count("begins") == 5
 
 
 def example(shows):

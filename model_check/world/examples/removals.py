@@ -53,7 +53,7 @@ class Removals:
         """Return the places of the items to remove next; none if no removal is worth a run."""
         chances = self._chances()
         # Of equal items, the later one goes first, since that leaves more of the run as it is.
-        order = sorted(reversed(self._guesses), key=lambda it: chances[it.number])
+        order = sorted(self._guesses, key=lambda it: (chances[it.number], -it.number))
         # Faults go first: while a run has many commands, a bug has many ways to show.
         faults = [it for it in order if it.gain == _FAULT_GAIN]
         best = self._best_stretch(faults, chances, _GAIN_TO_GO_FIRST)

@@ -38,8 +38,6 @@ from model_check.world.tally import SimilarViolations
 type _Item = dict[str, Any]
 type _Aim = dict[str, Any]
 
-FEW_FAULTS = 5
-"""The most faults of an example that counts as short."""
 _LEAST_GAP = 2
 """The election timeouts that a later start must save to be worth its run."""
 _RUNS_FOR_LOSSES = 24

@@ -51,7 +51,7 @@ _MOST_CHANGES = 3
 """The most test commands, elections in a row, and decisive changes of members in a story."""
 _RECENT = 100
 """The time in milliseconds within which a call may have led to a crash."""
-_OF_LOAD = re.compile(r"\bk\d+\b")
+_OF_LOAD = re.compile(r"\b[ku]\d+\b")
 """Matches the keys of a load, whose item stands for all its commands."""
 VALUE = re.compile(r"\bv\d{4,}\b")
 """Matches the value of a client's write."""
@@ -155,7 +155,7 @@ def _noted_event(note: EventNote) -> StoryEvent:
 
 def _item_event(item: ItemNote, aim: AimNote | None) -> StoryEvent:
     if item.kind in CHOICES:
-        return StoryEvent(item.t, "evidence", item.text, is_decisive=True, line=item.line)
+        return StoryEvent(item.t, "evidence", item.text, line=item.line, what=item.kind)
     event = StoryEvent(
         item.t,
         "command" if item.kind in COMMANDS else "fault",

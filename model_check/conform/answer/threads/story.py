@@ -8,8 +8,9 @@ weight, by which the short answer chooses the steps that it has room for.
 
 import re
 from bisect import bisect_left
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from operator import itemgetter
+from typing import Any
 
 from model_check.conform.answer.threads.printed import (
     MOST_CHOSEN,
@@ -36,8 +37,8 @@ from model_check.output.answer import Finding, Row, RunStep
 from model_check.output.rows import count
 from model_check.wire.answer import wire_findings
 from model_check.wire.report import WireFinding
-from model_check.world.examples.shorten import FEW_FAULTS
 from model_check.world.judges.effects import LOST_WRITE, REPEATED_WRITE
+from model_check.world.judges.notes import CHOICES, COMMANDS
 from model_check.world.judges.story import EventKind, StoryEvent, story_of, time_text
 from model_check.world.sources import MOST_FRAMES, Crash, NotedFinding, RunFinding, StackFrame
 from model_check.world.steps import BrokenStep
@@ -61,8 +62,17 @@ _HARMFUL_WEIGHT = 4.5
 _WARNING_WEIGHT = 4.25
 """A crash whose files explain the violation, and the server's warning about them, come before all
 other evidence, which only shows the harm."""
+_TURN_WEIGHT = 3.75
+"""The weight of the last elections, and of the last crash of a server in the evidence."""
 _NEEDED_WEIGHT = 3.5
-"""The weight of a fault that shortening has left, and of a crash amid a step on a file."""
+"""The weight of the last faults that shortening has left, and of a crash amid a step on a file."""
+_CHOICE_WEIGHT = 3.25
+"""Below those, since a run may need a choice of Linux only for its timing."""
+_COMMAND_WEIGHT = 2.75
+"""The weight of the last commands that shortening has left."""
+_LAST_LEFT = 5
+_MOST_LEFT = 12
+"""The number of those last faults or commands, and the most of a run that probably needs them."""
 _PRINTED_WEIGHT = 2.5
 """Above an ordinary fault, but below a decisive fault."""
 _QUOTED_LENGTH = 60
@@ -100,20 +110,32 @@ def _weighted(
     group: SimilarViolations, story: Sequence[StoryEvent], warned: Collection[StoryEvent]
 ) -> list[tuple[float, RunStep]]:
     """Return a step for each event. A server has ``warned`` of the files of some crashes."""
-    faults = group.run.world.schedule.faults if group.run.world and group.run.world.schedule else []
-    left = tuple(it["text"] for it in faults if it.get("text") and len(faults) <= FEW_FAULTS)
+    schedule = group.run.world.schedule if group.run.world else None
+    faults = _last_texts(schedule.faults if schedule else ())
+    items = schedule.items if schedule else ()
+    commands = _last_texts([it for it in items if it["kind"] in COMMANDS])
     harmful = [it for it in story if it.losses or it in warned][-MOST_CHOSEN:]
     aimed = [it for it in story if it.files][-MOST_CHOSEN:]
     steps = []
     for event in story:
         mark = f"violates {event.violates}" if event.violates not in ("", TOTALITY) else ""
+        is_turn = event.is_decisive and (event.kind == "election" or event.crashed is not None)
         weight = max(
             _WEIGHTS[event.kind] + event.is_decisive,
             _HARMFUL_WEIGHT * (event in harmful),
-            _NEEDED_WEIGHT * (event in aimed or event.text.startswith(left)),
+            _TURN_WEIGHT * is_turn,
+            _NEEDED_WEIGHT * (event in aimed or event.text.startswith(faults)),
+            _CHOICE_WEIGHT * (event.what in CHOICES),
+            _COMMAND_WEIGHT * (event.text in commands),
         )
         steps.append((event.time, RunStep(time_text(event.time), event.text, mark, weight)))
     return steps
+
+
+def _last_texts(items: Sequence[Mapping[str, Any]]) -> tuple[str, ...]:
+    """Return the words for the last of the ``items``, if these are few enough to be needed."""
+    last = items[-_LAST_LEFT:] if len(items) <= _MOST_LEFT else ()
+    return tuple(it["text"] for it in last if it.get("text"))
 
 
 def _with_printed_lines(group: SimilarViolations, story: Sequence[StoryEvent]) -> list[RunStep]:
