@@ -39,7 +39,7 @@ _APPLICABLE = frozenset(
         *("path", "library_name", "source", "baseline_path", "update_baseline", "depth", "seed"),
         *("max_seconds", "workers", "stop_at_first", "verbose", "json_path", "junit_path"),
         *("github", "schedule_path", "coverage_path", "against", "adapter_options", "html_path"),
-        "allow_untested",
+        *("allow_untested", "engine", "address"),
     }
 )
 """The parameters that apply to such a Raft. All others are refused."""

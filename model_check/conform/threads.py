@@ -58,6 +58,7 @@ from model_check.world.functions import has_snapshots, unshared_functions
 from model_check.world.harness import Harness
 from model_check.world.judges.dependency_bugs import dependency_bug_of
 from model_check.world.judges.notes import Omission
+from model_check.world.pools import RayWorkers
 from model_check.world.replay import replay_saved
 from model_check.world.runner.keeper import close_keepers
 from model_check.world.runs import HarnessRun, RunManner, run_and_check
@@ -109,20 +110,22 @@ class ThreadedCheck:
     def check(self, base: BuiltBase | None) -> ThreadedOutcome:
         """Return the outcome of random runs. A finding that ``base`` has too is no cause."""
         options = self.options
+        plan = options.plan
         measurement = Measurement(self.target, options, base, self.session)
         harness, doubt, scenes = self._calibrated(base)
         command = tuple(measurement.command)
-        runs = (WORLD_RUNS if harness.is_world else RUNS)[options.plan.depth]
-        if options.plan.depth == "quick" and self.target.has_own_adapter:
+        runs = (WORLD_RUNS if harness.is_world else RUNS)[plan.depth]
+        if plan.depth == "quick" and self.target.has_own_adapter:
             runs = ceil(runs * (self.target.quick_share or 1))
         search = replace(
             self._search(round_length(scenes) + runs),
             scenes=scenes,
             harness=replace(harness, command=command, writable=hits_files(command)),
-            fail_on=options.plan.fail_on,
+            fail_on=plan.fail_on,
             may_end_early=options.baseline.extend is None,
-            workers=options.plan.local_workers,
-            stop_at_first=options.plan.stop_at_first,
+            workers=plan.local_workers,
+            ray=RayWorkers(plan.address, plan.workers) if plan.uses_ray else None,
+            stop_at_first=plan.stop_at_first,
             known=signatures_of(self.target.known_bugs),
             keep=options.recordings,
         )

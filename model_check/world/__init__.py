@@ -19,6 +19,7 @@ A finding's ``needs`` are the conditions that its run had met by then. *Unusual*
 rare, and identify races; see `model_check.findings.races`.
 
 - `search`: the entry point, which has `planning` make the runs and `batch` collect them.
+- `pools`: the workers that make the runs, on this machine or on a Ray cluster.
 - `harness`: the program of a run. `runner/` starts it, and `judges/` checks the records of a user's
   own Raft.
 - `kits`: the words in which the user of each kit reads advice.

@@ -28,7 +28,6 @@ from model_check.findings.signature import Baseline, Signature
 from model_check.scenes import SCENES
 from model_check.support.advice import Advice
 from model_check.support.deadline import Deadline, enforced, interrupts_deferred
-from model_check.support.worker_processes import workers
 from model_check.world.against import FrequencyComparison
 from model_check.world.calm import long_value_doubt
 from model_check.world.examples.merging import without_foreign_harm
@@ -37,6 +36,7 @@ from model_check.world.judges.dependency_bugs import dependency_bug_of
 from model_check.world.judges.failures import LIMITS
 from model_check.world.judges.scope import CheckScope
 from model_check.world.planning import Runner, ThreadedSearch
+from model_check.world.pools import run_pool
 from model_check.world.runner.activity import forget_runs
 from model_check.world.runner.series import RunProgress
 from model_check.world.runs import HarnessRun
@@ -96,8 +96,8 @@ class Batch:
         try:
             with enforced(deadline), ExitStack() as stack:
                 stack.callback(forget_runs, self._directory)
-                pool = stack.enter_context(workers(search.workers)) if search.workers > 1 else None
-                runner = Runner(search, self._directory, pool, deadline)
+                pool, count = stack.enter_context(run_pool(search.workers, search.ray, deadline))
+                runner = Runner(replace(search, workers=count), self._directory, pool, deadline)
                 if search.base:
                     self.comparison = FrequencyComparison(
                         search.harness,

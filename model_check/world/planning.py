@@ -27,6 +27,7 @@ from model_check.world.accepted_losses import without_accepted_losses
 from model_check.world.against import ThreadedBase
 from model_check.world.harness import Harness
 from model_check.world.judges.notes import Omission
+from model_check.world.pools import RayWorkers
 from model_check.world.runner.series import results_in_order
 from model_check.world.runs import HarnessRun, RunManner, run_and_check
 from model_check.world.scenes import HASTY, Ways, patient_seed, scene_seed, with_scenes
@@ -61,6 +62,8 @@ class ThreadedSearch:
     runs: int
     seed: int = 0
     workers: int = 1
+    ray: RayWorkers | None = None
+    """The actors that make the runs in place of the local ``workers``."""
     stop_at_first: bool = False
     baseline: Baseline = ()
     keep: Path | None = None

@@ -30,11 +30,14 @@ from model_check.world.sources import RunFinding
 from model_check.world.tally import SimilarViolations
 from spec import formats
 from tests.support.answers import flat, replay_in
+from tests.support.fake_ray import ray  # noqa: F401
 from tests.support.page import Page
 from tests.support.recorded_programs import GivenRun, recorded_program
 from tests.support.untested import UNTESTED
 from tests.support.wire_scripts import Script, led
 from tests.support.world_runs import WorldNotes, healthy
+
+# ruff: noqa: F811 - the fixture `ray`
 
 pytestmark = pytest.mark.expensive
 # The prepared runs have a single leader.
@@ -165,6 +168,33 @@ def test_an_interrupt_after_a_finding_reports_it(place, number, world, answer, m
         text = answer(1, CONFORM)
     assert text.startswith("violates")
     assert run(replay_in(text)) == 1
+
+
+def test_actors_find_what_one_process_finds(world, report, ray):
+    def found(words):
+        (cause,) = report(1, words)["causes"]
+        return cause["summary"], cause["runs"], Path(cause["saved_run"]).read_text()
+
+    world(healthy().given(), forgetting().given())
+    assert found(f"{CONFORM} --engine ray") == found(CONFORM)
+    assert len(ray.calls) == len(SEEDS)
+
+
+def test_a_worker_that_stays_lost_loses_no_earlier_finding(world, answer, ray):
+    world(forgetting().given())
+    ray.is_lost = lambda _: len(ray.calls) > 1
+    text = flat(answer(1, f"{CONFORM} --engine ray"))
+    assert text.startswith("violates")
+    assert "the loss of a worker" in text
+    world()
+    assert "the loss of a worker" in flat(answer(4, f"{CONFORM} --engine ray"))
+
+
+def test_a_node_with_another_build_is_refused(world, capsys, ray):
+    program = world()
+    ray.is_lost = lambda _: not program.write_text(f"{program.read_text()}\n")
+    assert run(shlex.split(f"{CONFORM} --engine ray")) == 2
+    assert f"has another {program}" in flat(capsys.readouterr().err)
 
 
 def test_saved_runs_replace_no_file_of_the_user(world, report):
