@@ -12,7 +12,7 @@ import pytest
 
 from model_check.kernel.checkpoints import Checkpoints
 from model_check.kernel.distributed import connection, explorer, watchdog
-from model_check.kernel.distributed.pool import actor_pool
+from model_check.kernel.distributed.pool import RETRIES, actor_pool
 from model_check.kernel.explore import Budget
 from model_check.kernel.means import Means, explore_system
 from model_check.raft.bounds import Bounds
@@ -130,6 +130,14 @@ def test_a_pool_has_an_actor_for_each_processor(resources, count, ray):
         assert all(each.options["max_restarts"] == -1 for each in ray.actors)
     with pytest.raises(RuntimeError):
         pool.submit(int)
+
+
+def test_a_call_is_repeated_once_its_actor_is_back(ray):
+    ray.is_lost = lambda _: len(ray.calls) % 2 and len(ray.calls) < 2 * RETRIES
+    with actor_pool(None, 1) as pool:
+        assert pool.submit(pow, 2, 3).result() == 8
+        ray.is_lost = lambda _: len(ray.calls) % 2 == 0
+        assert isinstance(pool.submit(int).exception(), WorkerLost)
 
 
 def test_closing_a_pool_ends_the_calls_that_wait(ray):

@@ -39,7 +39,7 @@ class _Method:
     def __init__(self, actor, name, returns=1):
         self._actor, self._name, self._returns = actor, name, returns
 
-    def options(self, num_returns):
+    def options(self, num_returns=1, max_task_retries=0):
         return _Method(self._actor, self._name, num_returns)
 
     def remote(self, *arguments):

@@ -7,7 +7,7 @@ lost is repeated.
 
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import CancelledError, Executor, Future, ThreadPoolExecutor
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from functools import partial
 from queue import SimpleQueue
 from threading import Event
@@ -22,9 +22,13 @@ from model_check.kernel.distributed.connection import (
     start_actors,
 )
 from model_check.support.deadline import Deadline, interrupts_deferred
+from model_check.support.worker_processes import WorkerLost
 
 RETRIES = 3
 """How often a call is repeated after the loss of its worker. Then it raises `WorkerLost`."""
+_PINGS = 300
+"""How often Ray tries to reach a lost actor, about once a second. It restarts the actors of a node
+only when that has missed several health checks, which would use up the few `RETRIES`."""
 _packers: list[Callable[[], Callable[[], None]]] = []
 
 
@@ -81,9 +85,16 @@ class ActorExecutor(Executor):
     def _call[T](self, function: Callable[[], T]) -> T:
         actor = self._idle.get()
         try:
-            return cast(T, answers([actor.call.remote(function)], self._require_open)[0])
+            for _ in range(RETRIES):
+                with suppress(WorkerLost):
+                    return self._answer(actor.call, function)
+                self._answer(actor.call.options(max_task_retries=_PINGS), bool)
+            return self._answer(actor.call, function)
         finally:
             self._idle.put(actor)
+
+    def _answer[T](self, method: Any, function: Callable[[], T]) -> T:
+        return cast(T, answers([method.remote(function)], self._require_open)[0])
 
     def _require_open(self) -> None:
         if self._closed.is_set():
@@ -109,7 +120,7 @@ def actor_pool(
         # A node fetches each once. The references outlive the pool, for actors that restart.
         installers = [ray.put(pack()) for pack in _packers]
         # The actors reserve no processor, so that those of a lost node can restart on the others.
-        options = {"num_cpus": 0, "max_restarts": -1, "max_task_retries": RETRIES}
+        options = {"num_cpus": 0, "max_restarts": -1}
         pool = ActorExecutor(
             start_actors(_CallingActor, count or processors(), initializer, *installers, **options)
         )
