@@ -6,6 +6,7 @@
 - `installations` and `orphans`: run and time this installation, or another one;
 - `searches/`: how soon ``raft-ref conform`` finds bugs, with and without an adapter's own runs;
 - `libraries`: how long a whole check of a library takes;
+- `findings`: how long shortening and locating take, for goroutines and programs;
 - `real_bugs/`: how many of the libraries' historical bugs it finds;
 - `proofs`: how long ``raft-ref prove`` takes for a user's Raft, and in how much memory;
 - `traces`: how fast ``raft-ref trace`` checks the traces that `recordings` generates;

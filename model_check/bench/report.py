@@ -7,6 +7,7 @@ from typing import Annotated, Any, Literal
 from msgspec import Meta, field
 
 from model_check.bench.engines import Comparison, Measurement, Size
+from model_check.bench.findings import FindingCost
 from model_check.bench.histories import HistorySpeed
 from model_check.bench.libraries import QuickCheck
 from model_check.bench.on_ray import TimedSearch
@@ -47,6 +48,8 @@ class ConformBenchReport(MeasuredReport, frozen=True, kw_only=True):
     """The result for libraries and commits."""
     checks: Sequence[QuickCheck] = ()
     """The result in place of `searches` with `--against`, or for a project."""
+    findings: Sequence[FindingCost] = ()
+    """The result with `--finding`."""
 
 
 class BugsBenchReport(MeasuredReport, frozen=True, kw_only=True):

@@ -11,6 +11,7 @@ from tempfile import TemporaryDirectory
 
 import click
 
+from model_check.bench.findings import findings_table, measure_findings
 from model_check.bench.libraries import checks_table, measure_libraries, measure_program
 from model_check.bench.real_bugs.corpus import select_bugs
 from model_check.bench.real_bugs.measure import BugResult, measure_bugs, measured_by
@@ -54,6 +55,12 @@ from raft_ref.support.systems import require
     default=(0, 1, 2, 3, 4),
     help="A seed to measure on; may be given several times.",
 )
+@click.option(
+    "--finding",
+    "times_finding",
+    is_flag=True,
+    help="Time only the shortening and locating of the first finding in each DIR.",
+)
 @json_option
 def conform_command(
     *,
@@ -61,6 +68,7 @@ def conform_command(
     against: str | None,
     seconds: float,
     seeds: tuple[int, ...],
+    times_finding: bool,
     json_path: Path | None,
 ) -> int:
     """Measure how soon conform finds a library's bugs, or what a whole check costs.
@@ -77,6 +85,9 @@ def conform_command(
     """
     require("adapters")
     commands = installations(against)
+    if times_finding:
+        refuse(given("seconds"), "does not apply to --finding")
+        return _bench_findings(commands, names, seeds, json_path)
     is_project = len(names) == 1 and Path(names[0], "raft-ref.toml").exists()
     if is_project:
         refuse(given("against", "seconds"), f"does not apply to {names[0]}")
@@ -92,6 +103,23 @@ def conform_command(
     is_stdout_free = write_json(ConformBenchReport(budget=0, checks=checks), json_path)
     if is_stdout_free:
         show_table(checks_table(checks))
+    return 0
+
+
+def _bench_findings(
+    commands: Sequence[Sequence[str]],
+    projects: Sequence[str],
+    seeds: Sequence[int],
+    json_path: Path | None,
+) -> int:
+    for project in projects:
+        if not Path(project, "raft-ref.toml").exists():
+            raise click.UsageError(f"--finding needs projects, but {project} has no raft-ref.toml")
+    with measuring() as on_progress:
+        costs = [*measure_findings(commands, projects, sorted({*seeds}), on_progress)]
+    is_stdout_free = write_json(ConformBenchReport(budget=0, findings=costs), json_path)
+    if is_stdout_free:
+        show_table(findings_table(costs))
     return 0
 
 
