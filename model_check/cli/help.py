@@ -78,8 +78,10 @@ class HelpContext(click.Context):
             click.Command.format_options(self.command, self, formatter)
         else:
             self.command.format_options(self, formatter)
-        own = {"Commands": self._subcommands(words, is_full=is_full)}
-        write_sections(formatter, own if words else _groups(is_full=is_full))
+        if words:
+            write_sections(formatter, {"Commands": self._subcommands(words, is_full=is_full)})
+        else:  # without importing any command
+            write_sections(formatter, _groups(is_full=is_full))
         if is_full:
             self.command.format_epilog(self, formatter)
         return formatter.getvalue().rstrip("\n")

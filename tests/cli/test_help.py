@@ -6,7 +6,8 @@ import shlex
 import click
 import pytest
 
-from model_check.cli.help import command_helps
+from model_check.cli.command import ImportedCommands
+from model_check.cli.help import command_helps, with_help
 from model_check.cli.main import cli, run
 from model_check.cli.prove_adapter import ProveGroup
 
@@ -80,3 +81,8 @@ def test_the_first_help_pages_explain_themselves(words, printed):
     assert not re.search(r"rung|ladder|known runs|departure|x[<>]", text)
     listed = re.findall(r"^  (?:-\w, )?(--[\w-]+)", text, re.MULTILINE)
     assert {*re.findall(r"--[a-z][\w-]*", text)} - {"--no-restarts"} <= {*listed}
+
+
+def test_the_list_of_commands_imports_none(monkeypatch, printed):
+    monkeypatch.setattr(cli, "commands", ImportedCommands({"check": "no_such_module:x"}, with_help))
+    assert "linearizable" in printed("--help-all")
