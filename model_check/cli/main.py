@@ -24,6 +24,7 @@ from model_check.cli.help import help_all_option, with_help
 from model_check.cli.status_line import WithSpeed
 from model_check.support.caller import for_caller
 from model_check.support.deadline import OutOfTime
+from model_check.support.garbage import collect_garbage_rarely
 from raft_ref.support.github import annotate_failure
 from raft_ref.support.text import abridged
 
@@ -195,6 +196,7 @@ def main(started: float | None = None) -> NoReturn:
     """Entry point of the console script; for ``started`` see `run`."""
     # SIGTERM ends a command as Ctrl-C does: with the results found so far.
     signal.signal(signal.SIGTERM, signal.default_int_handler)
+    collect_garbage_rarely()
     code = run(started=started)
     # At exit, the interpreter collects garbage several times. After a solver or compiler this takes
     # most of a second, to free memory that the system takes back anyway.

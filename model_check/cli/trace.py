@@ -5,7 +5,6 @@ checks each step against Raft's rules (`model_check.trace`), and gives the answe
 set of allowed deviations from those rules, and each format has a default one.
 """
 
-import gc
 import sqlite3
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -81,7 +80,6 @@ def trace_command(
     Exit codes: 0 it conforms, 1 it violates a rule or property, 2 usage error or malformed trace,
     4 inconclusive.
     """
-    click.get_current_context().with_resource(_rare_collection())
     deadline = deadline_of(max_seconds)
     try:
         with (
@@ -120,17 +118,6 @@ def trace_command(
     command += ["--profile", profile.name] if profile else []
     answer = trace_answer(verdict, command if all(map(Path.is_file, paths)) else ())
     return give_answer(answer, trace_report(verdict, paths, trace_format), json_path=json_path)
-
-
-@contextmanager
-def _rare_collection() -> Iterator[None]:
-    """Collect garbage less often: at the usual rate, that takes a tenth of the check's time."""
-    thresholds = gc.get_threshold()
-    gc.set_threshold(50_000)
-    try:
-        yield
-    finally:
-        gc.set_threshold(*thresholds)
 
 
 @contextmanager
