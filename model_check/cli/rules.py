@@ -13,7 +13,6 @@ from pathlib import Path
 import click
 
 from model_check.cli.answers import give_answer
-from model_check.cli.liveness_studies import run_liveness_bugs
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import id_option, json_option, with_ids
 from model_check.cli.options.groups import pass_options
@@ -184,6 +183,9 @@ def necessary_command(
     bugs = {each.id: NEEDED_FOR_LIVENESS[each.id] for each in chosen if each.serves_liveness}
     of_safety = [each for each in chosen if not each.serves_liveness]
     runs = list(spreading.search_each(of_safety, "without {.id}", find_need, deadline))
+    # Imported here, since that takes longer than listing the rules.
+    from model_check.cli.liveness_studies import run_liveness_bugs
+
     found = [] if deadline.ended else run_liveness_bugs([*bugs.values()], spreading, deadline)
     cycles = dict(zip(bugs, found, strict=False))
     answer = necessity_answer(runs, cycles, len(chosen), deadline.ended, shows_runs=bool(ids))

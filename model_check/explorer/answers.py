@@ -22,7 +22,14 @@ from http import HTTPStatus
 from typing import NamedTuple
 from urllib.parse import parse_qsl, urlencode
 
-from model_check.explorer.address import OPTIONS, SWITCH, ClusterAddress, RunAddress, parse_address
+from model_check.explorer.address import (
+    MOST_MOVES,
+    OPTIONS,
+    SWITCH,
+    ClusterAddress,
+    RunAddress,
+    parse_address,
+)
 from model_check.explorer.empty_runs import why_empty
 from model_check.explorer.exports import exports
 from model_check.explorer.moves import AddressError, Moves, parse_moves, write_moves
@@ -185,7 +192,9 @@ class ExplorerPages:
         source = self._source(cluster)
         if isinstance(source, TracedRun):
             return RunAddress(cluster=cluster, at=source.first_shown)
-        return RunAddress(cluster=cluster, run=moves_for(beginning(source), actions))
+        # One move too many is enough for the address to be refused.
+        moves = moves_for(beginning(source), actions[: MOST_MOVES + 1])
+        return RunAddress(cluster=cluster, run=moves)
 
     def _source(self, cluster: ClusterAddress) -> ExploredSubject | TracedRun:
         if cluster.without:

@@ -93,7 +93,7 @@ def harmful_mutants(features: Iterable[str]) -> tuple[str, ...]:
     """The ids of the mutants with a bug that a Raft with these features can have."""
     on = frozenset(features)
     bugs = (each for each in MUTANTS.values() if each.kind == "bug")
-    return tuple(each.id for each in bugs if each.bounds.needed_features <= on)
+    return tuple(each.id for each in bugs if each.needed_features <= on)
 
 
 def breaking(rule: Rule) -> list[str]:

@@ -110,6 +110,11 @@ class Mutant:
         return self.bounds.disk == "async"
 
     @cached_property
+    def needed_features(self) -> frozenset[str]:
+        """The features without which a Raft cannot have this bug."""
+        return self.bounds.needed_features
+
+    @cached_property
     def is_auxiliary(self) -> bool:
         """Whether it violates none of the `PRIMARY` properties."""
         return not any(name in PRIMARY for name in self.expected)

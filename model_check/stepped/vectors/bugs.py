@@ -18,7 +18,7 @@ from model_check.raft.mutants.catalogue import harmful_mutants
 from model_check.raft.mutants.node import MutantNode
 from model_check.raft.system import RaftNode, RaftOutcome
 from model_check.stepped.vectors.taken_steps import TakenStep
-from raft_ref import NodeId, NodeState, Transition
+from raft_ref import NodeState, Transition
 from spec.monitor.checker import RuleChecker
 from spec.observation.observed_step import observe
 from spec.rule_forms import Mismatch, Rule
@@ -105,16 +105,15 @@ class _Remembering:
     """Servers with a bug by which they remember more than Raft requires."""
 
     def __init__(self, node: MutantNode) -> None:
-        self._node = node
+        self._initial = {number: node.initial(number) for number in range(1, node.count + 1)}
         self._answers: Memo[CoreStep, RaftOutcome] = Memo(lambda step: _answer(node, step))
 
     def differs_in(self, run: Iterable[TakenStep]) -> bool:
         """Whether the mutant answers some step of ``run`` differently from the core."""
-        states: dict[NodeId, NodeState] = {}
+        states = {**self._initial}
         for taken in run:
             number = taken.before.id
-            state = states.get(number, self._node.initial(number))
-            answer = self._answers[number, state, taken.event]
+            answer = self._answers[number, states[number], taken.event]
             if not _equals(answer, taken.answer):
                 return True
             states[number] = answer.state
@@ -138,5 +137,7 @@ def _equals(answer: RaftOutcome, right: Transition) -> bool:
 
 def _visible(outcome: RaftOutcome) -> Transition:
     """The outcome without fields that only the state of a bug has."""
+    if type(outcome.state) is NodeState:
+        return Transition(outcome.state, outcome.outputs)
     shown = {field.name: getattr(outcome.state, field.name) for field in fields(NodeState)}
     return Transition(NodeState(**shown), outcome.outputs)
