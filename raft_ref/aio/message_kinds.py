@@ -21,7 +21,7 @@ SNAPSHOT = "raft.InstallSnapshot"
 LEADER_REQUESTS = APPEND, SNAPSHOT
 REQUESTS = VOTE, PRE_VOTE, *LEADER_REQUESTS
 VOTE_REPLY, PRE_VOTE_REPLY, APPEND_REPLY = REPLIES = tuple(f"{kind}Reply" for kind in REQUESTS[:3])
-_COMPACT = json.JSONEncoder(separators=(",", ":"))
+_COMPACT = json.JSONEncoder(separators=(",", ":"), check_circular=False)
 
 
 @dataclass(eq=False)

@@ -17,6 +17,7 @@ import re
 from collections import Counter
 from collections.abc import Hashable, Mapping
 from contextlib import suppress
+from functools import lru_cache
 from typing import Any, NamedTuple
 
 from raft_ref.adapter import Json
@@ -76,6 +77,9 @@ class StateReader:
         """If the Raft `Traits.lacks_vote`: the term and the candidate of its last vote."""
         self._known: dict[Hashable, Json] = {}
         """The translated entries, by their content. Each event reads the whole log again."""
+        self._has_plain_entries = type(server).entry is Server.entry
+        self._last_log: tuple[Hashable, Log] = None, []
+        """The content of the log that was translated last, and its entries."""
         self._names = {str(server._member.node_id(each)): each for each in server._member.servers}
 
     @property
@@ -166,7 +170,7 @@ class StateReader:
         self, raw: list[Any], included: Any, first_index: int | None
     ) -> tuple[Log, Base]:
         """The entries of a log that may be compacted, and the index and term before them."""
-        entries = [self._entry(each) for each in raw]
+        entries = self._entries_of_log(raw)
         traits = self._traits
         index, term = (included[0], included[1] + self.term_offset) if included else (None, 0)
         if index is not None:
@@ -220,11 +224,24 @@ class StateReader:
         return next(iter(commands_in(value)), None)
 
     def _log(self, raw: list[Any], term: int, role: Any) -> Log:
-        entries = [self._entry(each) for each in raw]
+        entries = self._entries_of_log(raw)
         if self._traits.lacks_terms or _lack_terms(entries):
             self._traits.lacks_terms |= self._traits.is_learning
             entries = self.entry_terms.in_log(entries, raw, term, leads=_role(role) == "leader")
         return _without_sentinel(entries)
+
+    def _entries_of_log(self, raw: list[Any]) -> Log:
+        """Translate a log. If it begins with all of the last one, only the rest needs that."""
+        content = plain_content(raw) if self._has_plain_entries else None
+        if content is None:
+            return [self._entry(each) for each in raw]
+        last_content, known = self._last_log
+        if content != last_content:
+            if plain_content(raw[: len(known)]) != last_content:
+                known = []
+            known = known + [self._entry(each) for each in raw[len(known) :]]
+            self._last_log = content, known
+        return [*known]
 
     def sent_entries(self, raw: list[Any], previous: int) -> Log:
         """The entries of a request, which follow the Raft's index ``previous``."""
@@ -335,12 +352,17 @@ def _other_command(command: Any) -> str | None:
     return command if is_text and command.lower() not in ("noop", "nop", "null") else None
 
 
+@lru_cache(maxsize=256)
+def _role_named(name: str) -> str | None:
+    name = name.lower()
+    return next((role for stem, role in _ROLES.items() if stem in name or name == stem[0]), None)
+
+
 def _role(role: Any) -> str:
     role = "follower" if role is None else role  # it has yet to take its first role
     names = getattr(role, "name", role), getattr(role, "__name__", type(role).__name__)
     for name in names:
-        for stem, known in _ROLES.items():
-            if isinstance(name, str) and (stem in name.lower() or name.lower() == stem[0]):
-                return known
+        if isinstance(name, str) and (known := _role_named(name)):
+            return known
     stop_if_faulty(f"has the role {role!r}", "state()")
     return refuse(f"the role {role!r} is unknown: state() must say follower, candidate or leader")

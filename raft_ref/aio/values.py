@@ -116,9 +116,19 @@ def commands_in(value: Any) -> list[str]:
     >>> commands_in("v7".ljust(1500, ".")), commands_in("v7".ljust(1024, "."))
     (['v7'], ['v7-cut-to-1024-bytes'])
     """
-    if type(value) is str and COMMAND.fullmatch(value):
-        return [value]
-    groups = (each[0] for each in _COMMANDS.finditer(text_of(value)))
+    if type(value) is not str:
+        return _commands_in_text(text_of(value))
+    return [value] if COMMAND.fullmatch(value) else [*_commands_in_string(value)]
+
+
+@lru_cache(maxsize=64)
+def _commands_in_string(value: str) -> list[str]:
+    """A state machine may hold a large command, and is read after each event."""
+    return _commands_in_text(text_of(value))
+
+
+def _commands_in_text(text: str) -> list[str]:
+    groups = (each[0] for each in _COMMANDS.finditer(text))
     return [
         f"{it[1]}-cut-to-{len(it[0])}-bytes"
         if it[2] and len(it[0]) not in _WHOLE_LENGTHS
