@@ -180,7 +180,7 @@ def traces_command(*, against: str | None, lines: int, json_path: Path | None) -
     """Measure how fast trace judges long traces that show everything.
 
     They are recorded from the core. The times are processor seconds of the whole command. The last
-    column shows how the time grows with ten times the lines.
+    column shows how the time grows with ten times the lines. The last row is for raft-ref schedule.
 
     Exit codes: 0 measured; 2 usage, or it could not be measured.
     """

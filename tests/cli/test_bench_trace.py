@@ -42,8 +42,8 @@ def test_two_installations_are_compared_by_their_times(monkeypatch, tmp_path, ca
     assert run(["bench", "trace", "--lines", "1000", "--against", "old", "--json", str(path)]) == 0
     report = json.loads(path.read_text("utf-8"))
     Draft202012Validator(formats.schema("bench_trace_report")).validate(report)
-    assert [each["processor_seconds"] for each in report["traces"]] == [[2.0, 25.0]] * 4
-    assert capsys.readouterr().out.count("12.5") == 4
+    assert [each["processor_seconds"] for each in report["traces"]] == [[2.0, 25.0]] * 5
+    assert capsys.readouterr().out.count("12.5") == 5
 
 
 def test_an_installation_that_accuses_the_core_is_not_measured(monkeypatch, capsys):
