@@ -3,6 +3,7 @@
 import re
 from collections.abc import Sequence
 from functools import lru_cache
+from itertools import count
 from typing import Annotated
 
 from msgspec import Meta
@@ -14,12 +15,27 @@ from raft_ref import Entry
 from raft_ref.support.limits import MAX_EXPANDED
 
 _NUMBERED = re.compile(r"v[1-9][0-9]{0,8}")
+_known_runs = count()
 
 
 class EntryRun(EntryPart, frozen=True, kw_only=True):
     """An entry of a log; or ``count`` entries of one term whose commands count up: v7, v8, v9."""
 
     count: Annotated[int, Meta(ge=1)] = 1
+
+
+class KnownRun(EntryRun, frozen=True, kw_only=True, gc=True, dict=True):
+    """Stands for a whole log that is decoded already. It is in no JSON.
+
+    Caches encode and hash only the fields, so a unique ``command`` represents the entries there.
+    """
+
+    @staticmethod
+    def of(entries: tuple[Entry, ...]) -> KnownRun:
+        """A run with these entries."""
+        run = KnownRun(term=0, command=str(next(_known_runs)), count=len(entries))
+        vars(run)["entries"] = entries
+        return run
 
 
 def entry_in(part: EntryPart) -> Entry:
@@ -38,6 +54,9 @@ def entries_in(runs: Sequence[EntryRun]) -> tuple[Entry, ...]:
     Raises:
         AdapterProtocolError: if a run has no numbered command, or the log is too long.
     """
+    if runs and type(runs[0]) is KnownRun:
+        known: tuple[Entry, ...] = vars(runs[0])["entries"]
+        return known
     entries: list[Entry] = []
     for run in runs:
         if run.count == 1:

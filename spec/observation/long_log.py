@@ -6,7 +6,7 @@ classes.
 """
 
 from bisect import bisect_right
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 from functools import cached_property, lru_cache
 from itertools import compress, count
 from operator import attrgetter
@@ -55,7 +55,7 @@ class LongLog(Log):
 
     def _with_index(self, log: Log) -> Log:
         """``log``, which need not search the entries that it shares with this one."""
-        if type(log) is LongLog and log.snapshot_index == self.snapshot_index:
+        if isinstance(log, LongLog) and log.snapshot_index == self.snapshot_index:
             shared = common_length(self.entries, log.entries)
             last = self.snapshot_index + shared
             known = self._configurations
@@ -64,15 +64,11 @@ class LongLog(Log):
         return log
 
 
-def indexed(log: Log, configurations: Iterable[Index] | None = None) -> Log:
-    """``log`` itself, or a `LongLog` if that is faster. A caller may know the indexes of its
-    ``configurations``."""
+def indexed(log: Log) -> Log:
+    """``log`` itself, or a `LongLog` if that is faster."""
     if type(log) is not Log or len(log.entries) <= LONG:
         return log
-    long = LongLog(log.entries, log.snapshot_index, log.snapshot_term, log.snapshot_members)
-    if configurations is not None:
-        vars(long)["_configurations"] = tuple(configurations)
-    return long
+    return LongLog(log.entries, log.snapshot_index, log.snapshot_term, log.snapshot_members)
 
 
 def _configurations(entries: tuple[Entry, ...], first: Index) -> tuple[Index, ...]:

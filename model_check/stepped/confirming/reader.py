@@ -119,7 +119,7 @@ class StepReader:
         state = observed_state(
             reply.state, reply.fingerprint, self._provided, self._harmless, custom=self.custom
         )
-        known = self._states.get((node, reply.fingerprint))
+        known = self._states.get((node, state.fingerprint))
         if known is not None:
             if known != state:
                 raise AdapterProtocolError(

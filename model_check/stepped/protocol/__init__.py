@@ -11,6 +11,8 @@ The other modules each have one part of the protocol:
 
 - `stored`, `timers` and `key_value` translate parts of a reply. `settings` and `simulation` have
   the adapter's options and its own random runs, and `continuations` the steps after an ``await``.
+- `kept_entries` completes an abridged log, and `prefix_logs` stores the versions of a long one.
+- `core` is an adapter for the core, and `core_fingerprints` has its fingerprints.
 - `configurations` and `old_start` check that servers have started as asked.
 - `reuse` passes a process on to the next search, and `speed` measures the time spent waiting for
   it. `go_panics` reads its panic, and `unencodable` escapes text that is not Unicode.

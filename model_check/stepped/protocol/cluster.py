@@ -30,6 +30,7 @@ from model_check.encoding.decoding import AdapterProtocolError
 from model_check.encoding.values import age_part
 from model_check.raft.age import ClusterAge
 from model_check.stepped.protocol.declarations import DECODE, INITIAL_SNAPSHOT, REPEAT, WIDE_LIMITS
+from model_check.stepped.protocol.kept_entries import completed
 from model_check.stepped.protocol.observed import AdapterEvent, Arrival, adapter_message
 from model_check.stepped.protocol.old_start import (
     AgeRefused,
@@ -252,6 +253,8 @@ class Cluster(AdapterProcess):
         if init.voters is not UNSET and MEMBERSHIP.isdisjoint(reply.features):
             needed = " or ".join(sorted(MEMBERSHIP))
             raise self.failed(f"only some servers are voters, so init_ok must list {needed}", reply)
+        self._logs = {each.node: each.state.log or () for each in reply.states}
+        """The log in each server's last reply."""
         # The reply does not repeat the options, so its type records that large batches are on.
         if WIDE_LIMITS in reply.reports and init.options.get(WIDE_LIMITS) == "true":
             return WideInitOk(**structs.asdict(reply))
@@ -395,7 +398,22 @@ class Cluster(AdapterProcess):
                 request=unanswered.request,
                 stderr=unanswered.stderr,
             ) from None
+        # This includes the replies after an error, since later ones may refer to their logs.
+        for number, reply in enumerate(replies):
+            if isinstance(reply, EventReply):
+                replies[number] = self._with_whole_logs(requests[number].node, reply)
+            elif isinstance(reply, ImpossibleReply):
+                repaired = self._with_whole_logs(requests[number].node, reply.repaired)
+                replies[number] = structs.replace(reply, repaired=repaired)
         return self._event_replies(requests, positions, replies)
+
+    def _with_whole_logs(self, node: NodeId, reply: EventReply) -> EventReply:
+        try:
+            state = completed(reply.state, self._logs[node])
+        except AdapterProtocolError as error:
+            raise self.failed(str(error), reply) from None
+        self._logs[node] = state.log or ()
+        return reply if state is reply.state else structs.replace(reply, state=state)
 
     def _event_replies(
         self, requests: list[NodeRequest], positions: list[int], replies: list[AnyReply]

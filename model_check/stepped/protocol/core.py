@@ -7,8 +7,8 @@ The core is configured as in the mutant's bounds. Without a mutant, it is the un
 ``--option core=MODULE:FUNCTION`` replaces it.
 
 `CoreHost.reply` answers each line. `_Servers` keeps the current `_Place` of each server, turns a
-request into an event of the core, and turns the core's outcome into a reply. The fingerprint is the
-``repr`` of the whole state, and steps are cached by it.
+request into an event of the core, and turns the core's outcome into a reply. Steps are cached by
+the fingerprint of the whole state.
 
 The *core* is raft-ref's own Raft. A *mutant* is that core with one bug from a catalogue planted in
 it; a *control* is a mutant whose change is harmless.
@@ -16,9 +16,9 @@ it; a *control* is a mutant whose change is harmless.
 
 import gc
 import sys
-from collections.abc import Hashable, Iterable, Mapping
+from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from contextlib import redirect_stdout
-from functools import lru_cache
+from functools import lru_cache, partial
 from typing import Any, NamedTuple, cast, get_type_hints
 
 import msgspec
@@ -33,7 +33,10 @@ from model_check.raft.mutants.node import MutantNode
 from model_check.raft.named_core import NamedCore
 from model_check.raft.own_core import core_named, mutant_named
 from model_check.raft.system import RaftNode
+from model_check.stepped.protocol.core_fingerprints import fingerprint
 from model_check.stepped.protocol.declarations import ELECTION_TIMER, INITIAL_SNAPSHOT, REPEAT
+from model_check.stepped.protocol.prefix_logs import MANY_ENTRIES
+from model_check.support.garbage import collect_garbage_rarely
 from raft_ref import (
     Apply,
     ClientRequest,
@@ -66,13 +69,14 @@ from spec.extensions.membership.unique_ids import UNIQUE_IDS
 from spec.observation.answers import answers_of_core
 from spec.observation.extensions.disk import DiskState, disk_of
 from spec.observation.observed_step import ShutDown
+from spec.observation.sequences import common_length
 
 COMMAND = (sys.executable, "-m", "raft_ref.entry.core_adapter")
 
 _Part = dict[str, Any]
 _type_hints = lru_cache(get_type_hints)
-_LONG_FINGERPRINT = 4096
-"""In the cache of steps, a fingerprint counts as one more item for each such length."""
+_ITEMS_PER_STEP = 100
+"""In the cache of steps, so many entries or reads count as one more step."""
 
 
 def configured(
@@ -104,13 +108,13 @@ class _Unsupported(Exception):
 
 
 class _Place(NamedTuple):
-    """A server's state in the core, with its pending reads and its report in the protocol."""
+    """A server's state in the core, with its pending reads and its fingerprint."""
 
     state: NodeState
     pending: frozenset[int] | None
     """The reads that clients wait for; a mutant may keep them anywhere, or forget them. None if
     there are no reads."""
-    shown: _Part
+    fingerprint: str
 
 
 class _Servers:
@@ -147,7 +151,9 @@ class _Servers:
             "reports": sorted(reports),
             "features": sorted(bounds.needed_features),
             "requires": sorted(declared & {UNIQUE_IDS}),
-            "states": [{"node": node, **each.shown} for node, each in self._places.items()],
+            "states": [
+                {"node": node, **self._shown(node, it)} for node, it in self._places.items()
+            ],
         }
 
     def answer(self, request: _Part) -> _Part:
@@ -158,27 +164,28 @@ class _Servers:
         if request["type"] == "reset":
             age = ClusterAge(**request["snapshot"]) if "snapshot" in request else None
             self._places[node] = self._initial(node, age)
-            return {"messages": [], **self._places[node].shown}
-        if request["type"] == REPEAT:
+        elif request["type"] == REPEAT:
             for each in request["events"]:
                 self._take(node, each)
-            return {"messages": [], **self._places[node].shown}
-        return self._take(node, request)
+        else:
+            return self._take(node, request)
+        return {"messages": [], **self._shown(node, self._places[node])}
 
     def _take(self, node: int, request: _Part) -> _Part:
         place = self._places[node]
         event = _event(request)
         # The core is a function, and a checker repeats histories to return to a state.
-        key = node, place.shown["fingerprint"], request.get("payload", event)
+        key = node, place.fingerprint, request.get("payload", event)
         if (known := self._steps.get(key)) is None:
             known = self._step(node, place, event)
-            self._steps.add(key, known, size=1 + len(key[1]) // _LONG_FINGERPRINT)
+            items = len(place.state.log.entries) + len(place.pending or ())
+            self._steps.add(key, known, size=1 + items // _ITEMS_PER_STEP)
         self._places[node], reply = known
         return reply
 
     def _start(self, node: int, age: ClusterAge | None) -> _Place:
         self._core.age = age
-        return self._place(node, self._node.initial(node), self._no_reads)
+        return _place(self._node.initial(node), self._no_reads)
 
     def _step(self, node: int, place: _Place, event: ServerEvent) -> tuple[_Place, _Part]:
         (outcome,) = self._node.outcomes(node, place.state, event)
@@ -201,21 +208,28 @@ class _Servers:
             reply["redirect"] = next(named, None)
         if answers := [*answers_of_core(event, outcome.outputs)]:
             reply["answers"] = answers
+        earlier = place.state.log.entries
         if (outcome.state, pending) != (place.state, place.pending):
-            place = self._place(node, outcome.state, pending)
-        return place, reply | place.shown
+            place = _place(outcome.state, pending)
+        return place, reply | self._shown(node, place, earlier)
 
-    def _place(self, node: int, state: NodeState, pending: frozenset[int] | None) -> _Place:
+    def _shown(self, node: int, place: _Place, earlier: tuple[Entry, ...] = ()) -> _Part:
+        """The fields of a reply that show ``place``. The previous reply had the log ``earlier``."""
         config = self._configs[node]
-        shown = _view(state, pending, Members(config.servers) if config.changes_members else None)
+        state = place.state
+        everyone = Members(config.servers) if config.changes_members else None
+        shown = _view(state, place.pending, partial(_stored, everyone=everyone, earlier=earlier))
         if config.changes_members:
             with self._core.in_force():
                 server = state.server if isinstance(state, DiskState) else state
                 shown["members"] = _encoded(members.members(config, server))
         if self._has_backlog:
             shown["backlog"] = state.commit_index - state.last_applied
-        fingerprint = f"{state!r} {sorted(pending or ())}"
-        return _Place(state, pending, {"state": shown, "fingerprint": fingerprint})
+        return {"state": shown, "fingerprint": place.fingerprint}
+
+
+def _place(state: NodeState, pending: frozenset[int] | None) -> _Place:
+    return _Place(state, pending, fingerprint(state, pending or frozenset()))
 
 
 def _answered(
@@ -260,10 +274,11 @@ def _encoded(value: Entry | Members) -> _Part:
     return cast("_Part", encode(value))
 
 
-def _view(state: NodeState, pending: frozenset[int] | None, everyone: Members | None) -> _Part:
-    """Return ``state`` as the protocol reports it. ``everyone`` is used for a snapshot without
-    members, and is None if the members cannot change."""
-    shown = _stored(state.persistent, everyone)
+def _view(
+    state: NodeState, pending: frozenset[int] | None, stored: Callable[[PersistentState], _Part]
+) -> _Part:
+    """Return ``state`` as the protocol reports it."""
+    shown = stored(state.persistent)
     shown |= {"role": role_name(state.role), "commit_index": state.commit_index}
     shown["in_contact"] = isinstance(state.role, Follower) and state.role.in_contact
     shown["transferee"] = state.role.transferee if isinstance(state.role, Leader) else None
@@ -272,25 +287,36 @@ def _view(state: NodeState, pending: frozenset[int] | None, everyone: Members | 
     if (disk := disk_of(state)) is not None:
         writes = [
             {
-                "durable": _stored(each.persistent, everyone),
+                "durable": stored(each.persistent),
                 "messages": list(map(_message, each.messages)),
             }
             for each in disk.writes
         ]
-        shown["disk"] = {"durable": _stored(disk.durable, everyone), "writes": writes}
+        shown["disk"] = {"durable": stored(disk.durable), "writes": writes}
     if pending is not None:
         reads = state.role.reads if isinstance(state.role, Leader) else Reads()
         shown["reads"] = {
-            "pending": sorted(pending),
+            "pending": _as_ranges(sorted(pending)),
             "round": reads.round,
             "expired": reads.expired,
         }
     return shown
 
 
-def _stored(state: PersistentState, everyone: Members | None) -> _Part:
-    log = [_encoded(entry) for entry in state.log.entries]
+def _as_ranges(numbers: list[int]) -> Sequence[object]:
+    """Many ascending ``numbers`` without a gap become one range."""
+    is_range = len(numbers) > MANY_ENTRIES and numbers[-1] - numbers[0] == len(numbers) - 1
+    return [[numbers[0], numbers[-1]]] if is_range else numbers
+
+
+def _stored(state: PersistentState, everyone: Members | None, earlier: tuple[Entry, ...]) -> _Part:
+    """``everyone`` is used for a snapshot without members, and is None if the members cannot
+    change. A long log omits the entries that it shares with ``earlier``."""
+    entries = state.log.entries
+    kept = common_length(earlier, entries) if len(entries) > MANY_ENTRIES else 0
+    log = [_encoded(entry) for entry in entries[kept:]]
     base: _Part = {
+        **({"log_kept": kept} if kept else {}),
         "snapshot_index": state.log.snapshot_index,
         "snapshot_term": state.log.snapshot_term,
     }
@@ -322,6 +348,7 @@ class CoreHost:
 
 def main() -> None:
     """Answer the requests on standard input."""
+    collect_garbage_rarely()
     replies = sys.stdout
     with redirect_stdout(sys.stderr):  # the user's code may print
         for reply in map(CoreHost().reply, sys.stdin):

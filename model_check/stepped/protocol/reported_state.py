@@ -8,6 +8,7 @@ state, so translations are cached.
 from collections.abc import Hashable
 from dataclasses import replace
 from functools import lru_cache
+from hashlib import sha256
 
 import msgspec
 from msgspec import UNSET, UnsetType
@@ -35,6 +36,9 @@ from raft_ref.disk import AsyncDisk, Write
 from spec.observation.extensions.disk import StorageReport
 from spec.observation.observed_step import BARE_ROLES, ShutDown
 
+LONGEST_FINGERPRINT = 1 << 14
+"""A longer one, as with a long log, is replaced by its digest, since a run keeps all its states."""
+
 _encoded = msgspec.json.Encoder().encode
 # The key of each is the JSON of a part, and what else its translation depends on.
 _STATES: BoundedCache[Hashable, ObservedState] = BoundedCache(most=1 << 23)
@@ -54,6 +58,8 @@ def observed_state(
     Raises:
         AdapterProtocolError: if ``part`` lacks one of them, or has another one.
     """
+    if len(fingerprint) > LONGEST_FINGERPRINT:
+        fingerprint = sha256(fingerprint.encode()).hexdigest()
     key = _encoded(part), fingerprint, custom, provided, harmless_kinds
     if (state := _STATES.get(key)) is None:
         state = _translated(part, custom, fingerprint, provided, harmless_kinds)

@@ -56,6 +56,9 @@ class StoredPart(ProtocolPart, frozen=True, kw_only=True):
     current_term: Natural | UnsetType = UNSET
     voted_for: NodeNumber | UnsetType | None = UNSET
     log: list[EntryRun] | UnsetType = UNSET
+    log_kept: Natural = 0
+    """The number of entries that precede `log`, and are left out: they are the first ones of
+    ``state.log`` in the server's previous reply."""
     snapshot_index: Natural = 0
     snapshot_term: Natural = 0
     snapshot_members: ConfigurationPart | UnsetType = UNSET

@@ -5,22 +5,27 @@ steps change none of them, so equal states are cached, and share one object. A l
 compressed, as *runs* of entries.
 """
 
-from functools import lru_cache
-from itertools import accumulate
+from collections.abc import Hashable
 
 import msgspec
 from msgspec import UnsetType
 
 from model_check.encoding.cache import BoundedCache
+from model_check.encoding.decoding import AdapterProtocolError
 from model_check.encoding.entries import EntryRun, entries_in
 from model_check.encoding.values import ConfigurationPart, optional_members
 from model_check.stepped.protocol.declarations import require_as_declared
+from model_check.stepped.protocol.prefix_logs import MANY_ENTRIES, sharing_entries
 from model_check.stepped.protocol.states import StoredPart
-from raft_ref import Log, NodeId, PersistentState
+from raft_ref import Log, PersistentState
 from spec.observation.long_log import indexed
+
+type _Base = tuple[int, int, ConfigurationPart | UnsetType]
 
 _encoded = msgspec.json.Encoder().encode
 _DURABLE: BoundedCache[tuple[bytes, frozenset[str]], PersistentState] = BoundedCache(most=1 << 22)
+_STORED: BoundedCache[Hashable, PersistentState] = BoundedCache(most=1 << 22)
+_LOGS: BoundedCache[Hashable, Log] = BoundedCache(most=1 << 22)
 
 
 def durable_state(name: str, part: StoredPart, provided: frozenset[str]) -> PersistentState:
@@ -39,24 +44,27 @@ def persistent_state(name: str, part: StoredPart, provided: frozenset[str]) -> P
         AdapterProtocolError: if it has other fields than are ``provided``, or a run is invalid.
     """
     require_as_declared(name, part, provided)
+    if part.log_kept:  # `kept_entries` has removed it from all other replies
+        raise AdapterProtocolError(f"{name} has log_kept, but the server has no previous reply")
     base = part.snapshot_index, part.snapshot_term, part.snapshot_members
-    return _stored(part.current_term, part.voted_for, tuple(part.log or ()), base)
+    log = tuple(part.log or ()), base
+    key = part.current_term, part.voted_for, log
+    if (stored := _STORED.get(key)) is None:
+        stored = PersistentState(part.current_term or 0, part.voted_for or None, _log(*log))
+        _STORED.add(key, stored, size=_size(log[0], stored.log))
+    return stored
 
 
-type _Base = tuple[int, int, ConfigurationPart | UnsetType]
-
-
-@lru_cache(maxsize=1 << 10)
-def _stored(
-    term: int | UnsetType, vote: NodeId | UnsetType | None, log: tuple[EntryRun, ...], base: _Base
-) -> PersistentState:
-    """Few steps change this part of a state, and identical objects are quick to compare."""
-    return PersistentState(term or 0, vote or None, _log(log, base))
-
-
-@lru_cache(maxsize=1 << 10)
 def _log(runs: tuple[EntryRun, ...], base: _Base) -> Log:
+    if (log := _LOGS.get((runs, base))) is not None:
+        return log
     index, term, members = base
-    ends = zip(accumulate(each.count for each in runs), runs, strict=True)
-    configurations = (index + end for end, run in ends if run.members)
-    return indexed(Log(entries_in(runs), index, term, optional_members(members)), configurations)
+    log = Log(entries_in(runs), index, term, optional_members(members))
+    log = sharing_entries(log) if len(log.entries) > MANY_ENTRIES else indexed(log)
+    _LOGS.add((runs, base), log, size=_size(runs, log))
+    return log
+
+
+def _size(runs: tuple[EntryRun, ...], log: Log) -> int:
+    """An estimate in bytes."""
+    return 500 + 100 * len(runs) + 8 * len(log.entries)

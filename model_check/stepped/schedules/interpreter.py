@@ -21,7 +21,7 @@ from dataclasses import dataclass, replace
 from typing import Literal
 
 from model_check.encoding.decoding import AdapterProtocolError
-from model_check.encoding.messages import FIGURE_2_KINDS, AdapterMessage
+from model_check.encoding.messages import AdapterMessage
 from model_check.findings.stall import Stall
 from model_check.kernel.actions import Deliver, Lose
 from model_check.raft.custom_events import as_custom
@@ -331,24 +331,24 @@ class _Interpreter:
         """Deliver wanted messages outside Figure 2, such as pre-votes, until ``is_done``. So one
         schedule fits implementations with and without them. Kinds declared ``manual`` are left."""
 
-        def is_automatic(message: AdapterMessage) -> bool:
-            return message.kind not in FIGURE_2_KINDS | self._manual and is_wanted(message)
+        def automatic() -> Iterator[AdapterMessage]:
+            others = self._mailbox.of_other_kinds
+            return (each for each in others if each.kind not in self._manual and is_wanted(each))
 
-        self._deliver_oldest(is_automatic, MOST_UNKNOWN * len(self._driver.run.nodes), is_done)
+        self._deliver_oldest(automatic, MOST_UNKNOWN * len(self._driver.run.nodes), is_done)
 
     def _settle(self, nodes: frozenset[int]) -> None:
         """Deliver the messages among ``nodes``, and cause their due events, until none is left.
         Fetches and answers that only repeat themselves stay in flight."""
 
-        def is_inside(message: AdapterMessage) -> bool:
-            return nodes.issuperset(link_of(message))
+        def inside() -> Iterator[AdapterMessage]:
+            return self._mailbox.among(nodes)
 
         def is_idle() -> bool:
-            waiting = map(self._in_network, filter(is_inside, self._mailbox.pending))
-            return only_repeats(self._driver.run, waiting)
+            return only_repeats(self._driver.run, map(self._in_network, inside()))
 
         for _ in range(MOST_SETTLED):
-            if self._deliver_oldest(is_inside, MOST_SETTLED, is_idle) is Stabilized.LIMIT:
+            if self._deliver_oldest(inside, MOST_SETTLED, is_idle) is Stabilized.LIMIT:
                 raise _EndOfRun(
                     "inconclusive", f"messages remain after {MOST_SETTLED:,} deliveries"
                 )
@@ -379,18 +379,18 @@ class _Interpreter:
 
     def _deliver_oldest(
         self,
-        is_wanted: Callable[[AdapterMessage], bool],
+        wanted: Callable[[], Iterator[AdapterMessage]],
         limit: int,
         until: Callable[[], bool] = never,
     ) -> Stabilized:
-        """Deliver the wanted messages and their wanted answers, oldest first.
+        """Deliver the first of the ``wanted`` messages, again and again.
 
         The mailbox decides the order, not the run's links: in a schedule, a message that is sent
         again counts once, and a lost message is gone on every kind of network.
         """
 
         def deliveries() -> Iterator[AdapterMove]:
-            while (message := next(filter(is_wanted, self._mailbox.pending), None)) is not None:
+            while (message := next(wanted(), None)) is not None:
                 yield delivery_of(self._in_network(message))
 
         run = self._driver.run

@@ -7,10 +7,11 @@ tests with it that a line selects the right message.
 """
 
 from collections import defaultdict
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator, Set
+from heapq import merge
 from itertools import count, islice
 
-from model_check.encoding.messages import AdapterMessage
+from model_check.encoding.messages import FIGURE_2_KINDS, AdapterMessage
 from model_check.kernel.actions import Deliver, Lose, Occur
 from model_check.stepped.protocol.schedule import AdapterAction, NetworkPart
 from model_check.stepped.schedules.steps import MessageStep
@@ -28,6 +29,7 @@ class Mailbox:
         self._pending: dict[int, AdapterMessage] = {}
         """The messages in flight by number, oldest first. `_links` has the same for each link."""
         self._links: defaultdict[tuple[int, int], dict[int, AdapterMessage]] = defaultdict(dict)
+        self._of_other_kinds: dict[int, AdapterMessage] = {}
         self._numbers: defaultdict[AdapterMessage, list[int]] = defaultdict(list)
         """The numbers of each message's copies in flight. Only a FIFO link holds several copies."""
         self._delivered: dict[AdapterMessage, None] = {}
@@ -36,6 +38,16 @@ class Mailbox:
     def pending(self) -> Iterable[AdapterMessage]:
         """The messages that were neither delivered nor lost since they were sent, oldest first."""
         return self._pending.values()
+
+    @property
+    def of_other_kinds(self) -> Iterable[AdapterMessage]:
+        """The `pending` messages whose kinds are not in Figure 2."""
+        return self._of_other_kinds.values()
+
+    def among(self, nodes: Set[int]) -> Iterator[AdapterMessage]:
+        """The `pending` messages from and to ``nodes``."""
+        links = (each.items() for link, each in self._links.items() if each and {*link} <= nodes)
+        return (message for _, message in merge(*links))
 
     def is_pending(self, message: AdapterMessage) -> bool:
         """Whether ``message`` is among the `pending` messages."""
@@ -62,6 +74,8 @@ class Mailbox:
             number = self._next_number()
             self._numbers[message].append(number)
             self._pending[number] = link[number] = message
+            if message.kind not in FIGURE_2_KINDS:
+                self._of_other_kinds[number] = message
 
     def selected(self, step: MessageStep) -> list[AdapterMessage]:
         """The messages that ``step`` describes."""
@@ -79,6 +93,7 @@ class Mailbox:
         if numbers := self._numbers.get(message):
             number = numbers.pop(0)
             del self._pending[number], self._links[link_of(message)][number]
+            self._of_other_kinds.pop(number, None)
 
 
 def link_of(message: AdapterMessage) -> tuple[int, int]:
