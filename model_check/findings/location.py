@@ -48,6 +48,8 @@ class Clue(NamedTuple):
     is_of_wait: bool = False
     """Whether the call has not returned, so that the function to look at is the Raft's caller of a
     general helper, such as a transport."""
+    operation: str = ""
+    """A pattern for names. The innermost function with such a name precedes its helpers."""
 
 
 class Observation(Struct, frozen=True, forbid_unknown_fields=True):

@@ -12,7 +12,7 @@ that has settled.
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Sequence, Set
 from enum import IntEnum, auto
-from math import inf
+from math import comb, inf
 from typing import NamedTuple
 
 from model_check.building.probes.table import ProbeTable
@@ -27,6 +27,9 @@ RARE = 0.2
 UNCOMMON = 0.5
 """A rare branch is in less than the first share of the passing runs. An uncommon one is in at most
 the second, and needs more evidence: a fault may often hit it without harm."""
+SIGNIFICANT = 0.05
+"""A run takes hundreds of branches, so some are rare by chance. One that passing runs take, too,
+counts as a cause only below this chance."""
 LEAST_FAILING = 0.6
 """The least share of the other failing runs that take a branch."""
 LEAST_REPETITIONS = 8
@@ -79,7 +82,8 @@ class Sign(IntEnum):
     HARM = auto()
     """It is rare but returns an error, or it keeps being taken. That follows from the cause."""
     CIRCUMSTANCE = auto()
-    """It is only as rare as its function; or it is uncommon, and no passing neighbour takes it."""
+    """It is only as rare as its function, or may be rare by chance; or it is uncommon, and no
+    passing neighbour takes it."""
 
 
 class SuspectBranch(NamedTuple):
@@ -201,11 +205,22 @@ class _Comparison:
         if passing < RARE * runs:
             # If the runs that reach a function mostly take the branch, it only sets the scene.
             is_scene = 0 < self._reaching[self._function_of(branch.block)] <= 2 * passing
-            sign = Sign.HARM if is_error else Sign.CIRCUMSTANCE if is_scene else Sign.CAUSE
+            is_weak = is_scene or (passing and self._chance_of(branch) > SIGNIFICANT)
+            sign = Sign.HARM if is_error else Sign.CIRCUMSTANCE if is_weak else Sign.CAUSE
             return sign, f"{does} here, but in {others}"
         if self._has_neighbours and not self._neighbours[branch]:
             return Sign.CIRCUMSTANCE, f"{does} here, but in no similar run that passes"
         return None
+
+    def _chance_of(self, branch: Branch) -> float:
+        """Return the chance that so many failing runs take a branch that has no part in the
+        failure, by Fisher's exact test."""
+        failing = 1 + len(self._contrast.failing)
+        passing = len(self._contrast.passing)
+        seen = 1 + self._failing[branch]
+        taking = seen + self._passing[branch]
+        ways = (comb(failing, it) * comb(passing, taking - it) for it in range(seen, taking + 1))
+        return sum(ways) / comb(failing + passing, taking)
 
     def _ends_in(self, silence: Silence, steps: Sequence[ProbedStep]) -> bool:
         """Return whether the silent server last takes the branch of these ``steps`` soon after its

@@ -131,7 +131,7 @@ class Locator:
         # A general helper, such as a transport, may leak a goroutine without harm.
         waits = (it for it in evidence.clues if it.is_of_wait and not self._place_of(it))
         others += (place for it in waits for place in self._frames_of(it)[:1])
-        if not evidence.crash:
+        if not evidence.crash or evidence.contrast is not None:
             others += run.slice.places(cache(ranking.code_of), functions)
             others += self._answering_place(evidence.answering, functions)
         if not stack:  # or they would push the site of the crash back
@@ -179,6 +179,8 @@ class Locator:
             frames = [it for it in frames if not self._passes_error_on(it)] or frames[-1:]
         elif clue.is_of_wait:
             frames = [*filter(self._is_of_raft, frames)]
+        elif clue.operation:
+            frames = [it for it in frames if re.search(clue.operation, it.name)] or frames
         return frames[0] if frames else None
 
     def _frames_of(self, clue: Clue) -> list[CodePlace]:

@@ -108,12 +108,16 @@ _APPENDS = Effect("changes the log", _CHANGES_LOG)
 _FOLLOWS = _APPENDS._replace(context=_PREVIOUS, name=_NO_LOADER)
 _HANDLES = [_FOLLOWS, Effect("checks the previous entry", f"if.*(?:{_PREVIOUS})"), _APPENDS]
 _COMMIT = _assigns("(?:last_?)?commit(?:t?ed)?_?(?:index|idx|len[a-z]*)?")
-_COMMITS = Effect("moves the commit index", _COMMIT, along=_COMMIT)
-_OBEYS = _COMMITS._replace(context=_PREVIOUS)
-_COUNTS = _COMMITS._replace(context=rf"\A(?![\s\S]*(?:{_PREVIOUS}))")
+COMMITS = Effect("moves the commit index", _COMMIT, along=_COMMIT)
+_OBEYS = COMMITS._replace(context=_PREVIOUS)
+_COUNTS = COMMITS._replace(context=rf"\A(?![\s\S]*(?:{_PREVIOUS}))")
 # If a reply has led to the commit, the count was probably right, and the match index wrong.
 _MATCH = _assigns(r"match(?:ed)?_?(?:ind[a-z]+|idx)?|acked\w*")
 _MATCHES = Effect("sets the match index", _MATCH, "success|reject|reply|next", along=_COMMIT)
+ACKNOWLEDGES = Effect(
+    "acknowledges the entries", r"success(?:,[\w.]+)*[=:]true", _PREVIOUS, "before restart"
+)
+COUNTED = _COUNTS._replace(window="earlier")
 _COMMITS_ALONE = [it._replace(window="earlier", alone=_CHANGES_LOG) for it in (_MATCHES, _COUNTS)]
 _ALONE = [*_WINS_ALONE, *_COMMITS_ALONE]
 # Storage.
@@ -137,12 +141,39 @@ INSTALLS = Effect(
 )
 _TAKES = Effect("takes the snapshot", r"\.(?:get_?)?snapshot\(", "index|appl", "any server")
 TAKES = _TAKES, Effect(_TAKES.does, window="any server", name="(?:take|create|^)_?snap|compact")
+# Members.
+_MEMBERS = r"members|voters|conf(?:ig(?:uration)?)?s?"
+SETS_MEMBERS = Effect("sets the members", rf"^ *\w+\.(?:{_MEMBERS})(?:,[\w.]+)*=(?!=)")
+_IGNORES_MEMBERS = Effect(
+    "installs the snapshot, and does not seem to take its members",
+    context=rf"\A(?![\s\S]*(?:{_MEMBERS}|peers))",
+    name="^install_?snap",
+    statement=r"\.\w*(?:reset|restore|trunc|compact|log)",
+)
+_SAVES_MEMBERS = Effect(
+    "puts the members into the snapshot",
+    rf"[{{,]?\b(?:{_MEMBERS}):",
+    window="any server",
+    name="snap|compact",
+)
+OF_RESTORED_MEMBERS = _IGNORES_MEMBERS, _SAVES_MEMBERS
 # The state machine and its clients.
 _APPLIES = Effect("moves the applied index", _assigns("(?:last_?)?applied_?(?:index|idx)?"))
 _WAITERS = r"\._*\w*(?:pending|waiting|waiter|inflight|callback|future|notif)\w*[.\[]"
 _ANSWERS = Effect("answers the client", _WAITERS, "appl|commit", "earlier", "^(?!.*send_?app)")
 _OF_READS = r"read_?(?:index|only)|pending_?read|(?<!re)lease|(?:verify|confirm)_?leader"
 _WAITS = Effect("lets the read wait for the applied index", "if.*appl.*[<>]", name="read(?!y)")
+CHOOSES_READ_INDEX = Effect(
+    "chooses the index of the read", "commit", window="any server", name="read(?!y)|query|lineariz"
+)
+_CONFIRMS = Effect("confirms the leadership", name="(?<!re)lease|confirm|verify")
+OF_DEPOSED_LEADER = _CONFIRMS, CHOOSES_READ_INDEX._replace(window="last")
+_DEDUPLICATES = Effect(
+    "decides whether a command is a repetition",
+    "if.*(?:seq|session|dup|serial|request_?id|client_?id)",
+    window="any server",
+    name="appl|exec|dup",
+)
 _READS = Effect("decides on the read", f"(?:if|case).*(?:{_OF_READS})", name="^(?!.*config|new)")
 
 _STORAGE = "persist|stor|save|sync|flush|load|recover|replay|wal|open"
@@ -155,11 +186,11 @@ _TOPICS = (
     Topic("RESTART-VOTE", _STORAGE, [_unsaved("the vote", _assigns(_VOTE)), _FORGETS, _LOADS]),
     Topic("RESTART-TERM", _STORAGE, [_unsaved("the term", _assigns(_TERM)), _LOADS]),
     Topic("TERM-.*|MonotonicTerm", effects=[Effect("sets the term", _assigns(_TERM))]),
-    Topic("COMMIT-(CONFIRMED|CLAIMED|MONOTONIC)", _APPENDING, [_COMMITS]),
+    Topic("COMMIT-(CONFIRMED|CLAIMED|MONOTONIC)", _APPENDING, [COMMITS]),
     Topic("COMMIT-STABLE|(FOLLOWER|ACK|LOG)-.*|LogTermOrder", _APPENDING, _HANDLES),
     Topic("LogMatching", f"{_STORAGE}|{_APPENDING}", [*_WINS_ALONE, _FOLLOWS]),
-    Topic("COMMIT-QUORUM", _COMMITTING, [_MATCHES, _COMMITS]),
-    Topic("COMMIT-.*", _COMMITTING, [_COMMITS]),
+    Topic("COMMIT-QUORUM", _COMMITTING, [_MATCHES, COMMITS]),
+    Topic("COMMIT-.*", _COMMITTING, [COMMITS]),
     Topic("LeaderCompleteness", f"{_COMMITTING}|vote", [*_ALONE, *_VOTES]),
     Topic("StateMachineSafety", f"{_COMMITTING}|append|restor", [*_ALONE, _OBEYS, *_VOTES]),
     Topic("ELECT-.*", _ELECTING, [*_WINS, _TALLIES]),
@@ -171,7 +202,7 @@ _TOPICS = (
     Topic("APPEND-.*", "append|replic|send|broadcast|heartbeat"),
     Topic("SNAPSHOT-(COMMITTED|APPLIED|TRUTHFUL)", "snap|compact|restor", TAKES),
     Topic("SNAPSHOT-.*", "snap|compact|restor", [INSTALLS]),
-    Topic("ClientAnswers/repeated-write", "submit|retr|forward|session|dup"),
+    Topic("ClientAnswers/repeated-write", "submit|retr|forward|session|dup", [_DEDUPLICATES]),
     Topic("ClientAnswers", "pending|wait|notif|signal|resolve|future|appl|propos|exec", [_ANSWERS]),
     Topic("LinearizableReads|READ-.*|LEASE-.*", "read|lease|get|query|exec", [_WAITS, _READS]),
     Topic("StateMachine.*|APPLY-.*", "appl|commit|restor", [_APPLIES]),

@@ -32,7 +32,8 @@ rare, and identify races; see `model_check.findings.races`.
 - `examples/`: shortens and saves runs of the world. `replay` repeats one, and says if it still
   fits.
 - `evidence`: locates a finding, by the `explained_runs`. `clues` has the calls to blame, `suspects`
-  compares the steps, and `observations` has the waits, errors and files.
+  compares the steps, `story_effects` has the statements to look for, and `observations` has the
+  waits, errors and files.
 - `calm`: makes runs of the world without faults, to test the adapter and the reading of messages.
 - `scenes`: the seeds that play scenes. `controls`: runs with damage that the judges must
   notice.

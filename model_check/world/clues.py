@@ -11,15 +11,22 @@ from model_check.findings.location import Clue
 from model_check.findings.signature import MIN_SAMPLES
 from model_check.world.examples.attempts import MILLISECOND, schedule_of
 from model_check.world.explained_runs import ExplainedRun, Explainer
-from model_check.world.judges.file_calls import DISK_CONDITIONS, file_calls, file_clues
+from model_check.world.judges.file_calls import (
+    DISK_CONDITIONS,
+    file_calls,
+    file_clues,
+    last_changes,
+)
 from model_check.world.judges.interruptions import interruption
 from model_check.world.sources import Crash
-from model_check.world.suspects import SHORTENED
+from model_check.world.story_effects import SHORTENED
 from model_check.world.tally import SimilarViolations
 
 FEW_FAULTS = 12
 """A run with more faults was not shortened enough to show that it needs them."""
 _CRASHES = "kill", "power"
+_OF_DAMAGE = DISK_CONDITIONS | {"torn record", "bad record"}
+"""The conditions after which the loader has to cope with whatever it finds."""
 _MOST_CRASHES = 2
 """The number of last crashes that are tested for an interrupted operation."""
 _AT_WORK = 20
@@ -48,7 +55,10 @@ def clues_of(
     if needs & DISK_CONDITIONS:
         files = {loss.file for loss in group.lost_files or ()}
         clues += file_clues(own.noted, finding, needs, files)
-    return [*clues, *_interruptions(group, own, explainer)]
+    clues += _interruptions(group, own, explainer)
+    if finding.signature.key.startswith("start") and not (clues or needs & _OF_DAMAGE):
+        clues += last_changes(own.noted, finding)
+    return clues
 
 
 def _interruptions(

@@ -5,10 +5,9 @@ executes. `run_contrast` sets it against other runs, and `answering_blocks` find
 wrong answer. `weighted_run` gives the steps near the violation the most weight, which breaks ties
 among the functions that have some evidence against them.
 
-A *step* is a server's work until it is idle again. The violated rule has a topic, and the run's
-story may point to another: a log that a restart has changed, a snapshot, or an election. A topic
-has *effects*, such as a sync, that the faulty code probably has, and *words* that its name may
-contain. ``needs`` are the conditions, such as a restart, that the finding seems to depend on.
+A *step* is a server's work until it is idle again. The violated rule and the run's story give the
+*effects*, such as a sync, that the faulty code probably has, and *words* that its name may contain.
+``needs`` are the conditions, such as a restart, that the finding seems to depend on.
 """
 
 from collections import Counter
@@ -22,11 +21,11 @@ from model_check.findings.stall import PROGRESS
 from model_check.locating.contrast import PassingRun, RunContrast, Silence
 from model_check.locating.ranking import WeightedRun
 from model_check.locating.slicing import ProbedStep, Slice, Span, windows
-from model_check.locating.topics import INSTALLS, SYNCS, TAKES, topic_of
+from model_check.locating.topics import SYNCS, topic_of
 from model_check.world.explained_runs import ExplainedRun
-from model_check.world.judges.effects import LOST_WRITE
 from model_check.world.judges.story import StoryEvent
 from model_check.world.sources import STALE_READ, RunFinding
+from model_check.world.story_effects import Story
 
 _WORDS_OF_CONDITION = {
     **dict.fromkeys(("clock jump", "clock drift"), "lease|clock|time"),
@@ -37,9 +36,6 @@ _WORDS_OF_CONDITION = {
     "restart": "restor|resum|recover|replay",
 }
 """The words in the names of the functions that deal with a fault which the finding needs."""
-_OF_STATE_MACHINE = "StateMachine", "ClientAnswers", "LinearizableReads"
-SHORTENED = "shortened"
-"""Among the needs, it says that the run is so short that it probably needs its snapshots, too."""
 DECAY = 1.0, 0.4, 0.15, 0.05
 """The factors for a server's last steps before an event. A sync or a pause splits a handler."""
 ANY_STEP = 0.002
@@ -65,27 +61,20 @@ def weighted_run(
     *earlier, last = (Span(it.server or it.subject, it.time) for it in finding.moments)
     events = [it for it in events if it.time <= finding.time]
     previous = (earlier or [last])[-1]
-    # If the servers have applied the same entries, their machines do not differ by their logs.
-    is_of_machine = finding.signature.key == "machines-differ" and "applied entries" in checks
-    effects = () if is_of_machine else topic.effects
-    own_events = [it for it in events if last.server in (None, it.server)]
-    # After a change of leaders, these findings mostly show that two logs differ, unless the states
-    # would have shown that first.
-    hides_logs = "LeaderCompleteness" not in checks
-    elections = [it.time for it in events if it.kind == "election" and hides_logs]
-    if finding.signature.key == "skipped" and len(elections) > 1:
-        effects = [*topic_of("StateMachineSafety").effects, *effects]
-    elif finding.signature.key == LOST_WRITE and max(elections, default=0) > previous.until:
-        effects = [*topic_of("LeaderCompleteness").effects, *effects]
     if changes := [it for it in finding.moments if it.what == "changed-log"]:
         effects = topic_of("RESTART-LOG").effects
         last = Span(changes[0].server, changes[0].time)
         events = [it for it in events if it.time <= last.until]
-    elif finding.rule.startswith(_OF_STATE_MACHINE) and SHORTENED in needs:
-        if any(it.what == "restore" for it in own_events):
-            effects = [INSTALLS, *TAKES, *effects]
-        elif any((it.what, it.key) == ("call", "snapshot") for it in own_events):
-            effects = [*TAKES, *effects]
+    else:
+        story = Story(
+            finding=finding,
+            server=last.server,
+            earlier=previous.until,
+            needs=needs,
+            events=events,
+            checks=checks,
+        )
+        effects = [*story.effects()]
     restarts = (it.time for it in events if (it.what, it.server) == ("restart", last.server))
     restart = max(restarts, default=inf)
     since = min((it.until for it in earlier if it.server == last.server), default=inf)

@@ -60,6 +60,9 @@ def passing(number, *lines, **fields):
     return [PassingRun({blocks(HEARTBEAT), blocks(*lines)}, **fields)] * number
 
 
+FAILING = [{blocks(READ, LOAD, OPEN), blocks(CUT, LOWER)}] * 3
+
+
 def stack(*frames):
     return "".join(f"main.{name}(...)\n\traft.go:{line}\n" for name, line in frames)
 
@@ -96,14 +99,20 @@ def test_a_statement_that_is_skipped_is_named():
 
 def test_an_error_comes_after_its_cause_and_is_named_only_where_it_begins():
     runs = passing(6, CUT, OPEN, COUNT) + passing(1, CUT, LOWER)
-    found = places([step(5, READ, LOAD, OPEN), step(6, CUT, LOWER)], runs)
+    found = places([step(5, READ, LOAD, OPEN), step(6, CUT, LOWER)], runs, failing=FAILING)
     assert [it.partition(" here")[0] for it in found] == ["cut runs", "read returns an error"]
 
 
 @pytest.mark.parametrize(("reaching", "first"), [(0, "read"), (3, "cut")])
 def test_a_branch_that_is_only_as_rare_as_its_function_is_no_cause(reaching, first):
     runs = passing(6) + passing(1, CUT, LOWER) + passing(reaching, CUT)
-    assert places([step(5, CUT, LOWER, READ)], runs)[0].split()[0] == first
+    assert places([step(5, CUT, LOWER, READ)], runs, failing=FAILING)[0].split()[0] == first
+
+
+@pytest.mark.parametrize(("failing", "first"), [([], "read"), (FAILING, "cut")])
+def test_a_branch_that_may_be_rare_by_chance_is_no_cause(failing, first):
+    runs = passing(6, CUT) + passing(1, CUT, LOWER)
+    assert places([step(5, CUT, LOWER, READ)], runs, failing=failing)[0].split()[0] == first
 
 
 def test_the_last_branch_before_a_silence_is_named():

@@ -7,7 +7,7 @@ import pytest
 from model_check.building.assertions import failing_functions
 from model_check.world.judges.dependency_bugs import dependency_bug_of, with_dependency_bug
 from model_check.world.judges.failures import failure_findings, own_frames
-from model_check.world.judges.file_calls import DISK_CONDITIONS, file_clues
+from model_check.world.judges.file_calls import DISK_CONDITIONS, file_clues, last_changes
 from model_check.world.judges.notes import FailureNote, StallNote
 from model_check.world.sources import Moment, observed_finding
 
@@ -67,6 +67,21 @@ def test_an_error_for_which_its_server_stops_at_once_is_handled(stops_at, number
     call, error = noted("error", {"error": "EIO"})
     notes = [(call[0], call[1].replace('"t": 0', '"t": 50')), error, ("event", json.dumps(stop))]
     assert len(file_clues(notes, FINDING, DISK_CONDITIONS, set())) == number
+
+
+@pytest.mark.parametrize(
+    ("error", "clue"),
+    [("gap before /d/b", ("1", "closed b")), ("gap", ("2", "removed a"))],
+)
+def test_a_failed_start_points_to_the_last_change_before_the_crash(error, clue):
+    *calls, _ = noted("write /d/a, close /d/b, remove /d/a, write /d/b, close /d/b", LOST)
+    life = [
+        ("event", json.dumps({"t": time, "server": 1, "text": "", "what": {"kind": kind}}))
+        for time, kind in [(3.5, "restart"), (5, "exit")]
+    ]
+    finding = observed_finding("Totality", "", Moment(time=100, line=0, server=1, text=error))
+    (found,) = last_changes([*calls, *life], finding)
+    assert found[:2] == (clue[0], f"{clue[1]} before the crash")
 
 
 def frames(*names):

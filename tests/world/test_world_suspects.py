@@ -14,7 +14,8 @@ from model_check.locating.slicing import ProbedStep
 from model_check.world.explained_runs import ExplainedRun
 from model_check.world.judges.story import StoryEvent
 from model_check.world.sources import Moment, observed_finding
-from model_check.world.suspects import SHORTENED, answering_blocks, weighted_run
+from model_check.world.story_effects import SHORTENED
+from model_check.world.suspects import answering_blocks, weighted_run
 
 CODE = {
     "longAgo": "work()",
@@ -28,6 +29,11 @@ CODE = {
     "save": "if mustSync { work() }",
     "countAppendStats": "s.leader = leader",
     "handleAppend": "work()",
+    "readIndex": "return r.commit",
+    "hasLease": "work()",
+    "follow": "reply.Success = args.PrevIndex == last; reply.Success = true",
+    "load": "r.members = stored",
+    "takeSnapshot": "meta := Meta{Members: r.members}",
 }
 SOURCE = "package raft\n" + "".join(f"func {it}() {{\n\t{CODE[it]}\n}}\n" for it in CODE)
 TABLE = ProbeTable(
@@ -35,8 +41,8 @@ TABLE = ProbeTable(
 )
 STEPS = [
     ProbedStep(t=1, server=2, blocks=frozenset({0, 2, 7})),
-    ProbedStep(t=10, server=1, blocks=frozenset({1, 3, 4, 8})),
-    ProbedStep(t=30, server=1, blocks=frozenset({5, 6, 9, 10})),
+    ProbedStep(t=10, server=1, blocks=frozenset({1, 3, 4, 8, 13, 14, 15})),
+    ProbedStep(t=30, server=1, blocks=frozenset({5, 6, 9, 10, 11, 12})),
 ]
 RESTART = StoryEvent(20, "fault", "server 1 restarts", what="restart", server=1)
 ELECTION = StoryEvent(20, "election", "server 2 becomes leader")
@@ -77,12 +83,29 @@ def test_a_block_answers_a_read_if_it_seldom_runs_at_other_instants():
     history = [("history", json.dumps([{"operation": "get", "t": 30}]))]
     own = ExplainedRun(noted=history, steps=STEPS, findings=[finding])
     other = ExplainedRun(steps=[ProbedStep(t=7, server=1, blocks=frozenset({5, 9, 10}))])
-    assert answering_blocks(finding, own, [other]) == {6}
+    assert answering_blocks(finding, own, [other]) == {6, 11, 12}
 
 
 @pytest.mark.parametrize(("events", "first"), [([], "resolve"), ([ELECTION], "grant")])
 def test_a_write_that_is_lost_after_an_election_points_to_that_election(events, first):
     assert names("ClientAnswers", "lost-write", events)[0] == first
+
+
+@pytest.mark.parametrize(("first_leader", "first"), [(1, "hasLease"), (3, "readIndex")])
+def test_a_stale_read_after_an_election_points_to_the_leader_that_it_relies_on(first_leader, first):
+    elections = [ELECTION._replace(time=5, leader=first_leader), ELECTION._replace(leader=2)]
+    assert names("LinearizableReads", events=elections, answering={6})[0] == first
+
+
+def test_an_entry_that_a_power_loss_has_taken_points_to_its_acknowledgement():
+    assert names("RESTART-LOG", events=[RESTART], needs={"lost write"})[0] == "follow"
+    assert "follow" not in names("RESTART-LOG", events=[RESTART])
+
+
+@pytest.mark.parametrize(("what", "first"), [("restart", "load"), ("restore", "takeSnapshot")])
+def test_a_wrong_majority_after_a_change_points_to_the_source_of_the_members(what, first):
+    needs = {SHORTENED, "membership change"}
+    assert names("LeaderCompleteness", "", [RESTART._replace(what=what)], needs)[0] == first
 
 
 def test_logs_that_the_checks_have_compared_are_not_suspected():

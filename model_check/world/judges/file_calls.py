@@ -8,8 +8,9 @@ stack. `file_clues` picks among them. Each `Clue` is a stack with words for the 
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence, Set
+from itertools import pairwise
 from pathlib import PurePosixPath
-from posixpath import dirname
+from posixpath import basename, dirname
 
 from msgspec import Struct, json
 
@@ -21,6 +22,9 @@ from model_check.world.sources import RunFinding
 REPORTING = "env", "RAFT_REF_FILE_CALLS=1"
 DISK_CONDITIONS = frozenset({"lost write", "write error", "sync error", "read error"})
 _CHANGE_WORDS = {"create": "created", "rename": "renamed a file to", "remove": "removed"}
+_LAST_WORDS = {**_CHANGE_WORDS, "truncate": "truncated", "close": "closed"}
+_OPERATIONS = r"(?i)(?:trunc|reset|clear|cut|compact|release|purge|roll|rotate|snap)[^.]*$"
+"""Matches the names of functions that change several files of a store."""
 _TIME_TO_SYNC = 0.01
 """The milliseconds after a change within which a crash may merely have preceded its sync."""
 _TIME_TO_STOP = 5
@@ -60,6 +64,25 @@ def file_clues(
     files if any are given. Errors lead, then its own server, the latest event, and lost data."""
     errors = _error_clues(noted, finding) if needs & DISK_CONDITIONS - {"lost write"} else []
     return errors + (_loss_clues(noted, finding, only) if "lost write" in needs else [])
+
+
+def last_changes(noted: Sequence[tuple[str, str]], finding: RunFinding) -> list[Clue]:
+    """Return the calls that have left the files from which the server of ``finding`` cannot start.
+    Plain appends are the least likely to do that. A file that the error names comes first."""
+    life_events = (it for it, _ in _with_calls(noted, finding.time) if it.server == finding.server)
+    kinds = [(it.what.kind, it.t) for it in life_events if isinstance(it, EventNote)]
+    # The starts that fail also close files.
+    failed = (
+        t for (kind, t), (after, _) in pairwise(kinds) if (kind, after) == ("restart", "exit")
+    )
+    end = next(failed, finding.time)
+    own = (it for it in reversed(file_calls(noted)) if it.server == finding.server and it.t < end)
+    calls = [it for it in own if it.kind in _LAST_WORDS]
+    named = [it for it in calls if basename(it.file) in finding.summary.replace("/", " ").split()]
+    for call in named or [it for it in calls if it.kind in ("truncate", "remove")]:
+        did = f"{_LAST_WORDS[call.kind]} {basename(call.file)} before the crash"
+        return [Clue(call.stack, did, operation=_OPERATIONS)]
+    return []
 
 
 def _with_calls(

@@ -228,7 +228,10 @@ func (w *world) start(s *server) {
 		Scheduler: scheduler.Settings{
 			Seed: seed, Pauses: w.pauses(s), Rest: w.unit / 100, Host: w.network.HostName(s.id), Memory: clusterMemory / uint64(len(w.servers)),
 		},
-		Ended: func(ending link.Ending) { w.ended(s, ending) },
+		Ended: func(ending link.Ending) {
+			w.spectra.noteStep(s.id)
+			w.ended(s, ending)
+		},
 		Busy: func(frame scheduler.Frame) {
 			w.warn("busy", "a %s spins in %s. raft-ref has let time pass meanwhile", w.thread(), frameText(frame))
 		},
