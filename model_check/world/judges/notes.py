@@ -12,7 +12,7 @@ leader, and not a fixed server and time.
 """
 
 from collections.abc import Iterable, Iterator
-from typing import Annotated, Any, Literal, NamedTuple
+from typing import Annotated, Any, Literal, NamedTuple, cast
 
 import msgspec
 from msgspec import UNSET, Meta, Struct, UnsetType
@@ -405,7 +405,8 @@ def read_refusal(text: str) -> Refusal:
 
 def notes_of[NoteT: Note](type_: type[NoteT], notes: Iterable[Note]) -> Iterator[NoteT]:
     """Yield the notes of one type."""
-    return (note for note in notes if isinstance(note, type_))
+    # The judges make many such passes, which this form leaves to C.
+    return cast("Iterator[NoteT]", filter(type_.__instancecheck__, notes))
 
 
 def values_in(joined: str | None) -> list[str]:

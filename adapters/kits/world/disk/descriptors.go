@@ -206,7 +206,7 @@ func (d *descriptor) classifyWrite(written span) {
 // written since it was last durable.
 func fsync(c wall.Call, d *descriptor) (uintptr, syscall.Errno) {
 	// A sync holds for the file, even by a descriptor that cannot write.
-	if d.isPrivate && files[status(c.Descriptor()).Ino] != nil && isRegular(c.Descriptor()) {
+	if own := status(c.Descriptor()); d.isPrivate && files[own.Ino] != nil && own.Mode&syscall.S_IFMT == syscall.S_IFREG {
 		f := track(c.Descriptor(), false /* isCreated */)
 		defer f.release()
 		pause()

@@ -20,6 +20,8 @@ type file struct {
 	inode uint64
 	// live is the kit's own descriptor. It is open while the file has users.
 	live content
+	// copy is the synced copy, if a sync has opened it. It is closed with live.
+	copy *content
 	// users counts the server's descriptors and mappings.
 	users    int
 	header   header
@@ -75,6 +77,10 @@ func reopen(descriptor int) content {
 func (f *file) release() {
 	if f.users--; f.users == 0 {
 		f.live.close()
+		if f.copy != nil {
+			f.copy.close()
+			f.copy = nil
+		}
 	}
 }
 
@@ -136,8 +142,10 @@ func (f *file) keep(pages span) {
 	if f.isNew = false; len(f.unsynced) == 0 && !f.isMapped && !f.header.IsResized {
 		return // some Rafts sync in a loop
 	}
-	synced, size := f.openSynced(), f.live.size()
-	defer synced.close()
+	if f.copy == nil {
+		f.copy = new(f.openSynced())
+	}
+	synced, size := *f.copy, f.live.size()
 	allocated := synced.size()
 	// A new size goes through the journal, and so makes the earlier changes of names durable too.
 	if size != allocated || f.header.IsResized {
@@ -185,7 +193,7 @@ func (f *file) drop() {
 // sync makes some pages durable, and takes the time for that. As on Linux, each descriptor learns once
 // of dropped data.
 func (f *file) sync(d *descriptor, pages span) syscall.Errno {
-	if f.live.size() > 0 { // a file that is synced holds state, whatever it looks like
+	if !f.isSynced && f.live.size() > 0 { // a file that is synced holds state, whatever it looks like
 		f.isLog, f.isSynced = false, true
 		noteStore()
 	}

@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"unicode"
 
 	"raftref/goroutines/protocol"
 )
@@ -174,10 +173,10 @@ func holdsNoCommand(kind reflect.Type) bool {
 // scan adds the values in a text, and those in its Base64, as JSON writes bytes.
 func (s *valueSearch) scan(text string) {
 	s.scanPlain(text)
-	isForeign := func(r rune) bool {
-		return r > unicode.MaxASCII || !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("+/-_", r)
-	}
-	for word := range strings.FieldsFuncSeq(text, isForeign) {
+	for word := range strings.FieldsFuncSeq(text, isOutsideBase64) {
+		if len(word) <= protocol.ValueLength {
+			continue
+		}
 		// A prefix such as "put-" or "/kv/" may shift the groups of four letters.
 		word = fromURLAlphabet.Replace(word)
 		for shift := 0; shift < 4 && len(word)-shift > protocol.ValueLength; shift++ {
@@ -187,14 +186,18 @@ func (s *valueSearch) scan(text string) {
 	}
 }
 
+func isOutsideBase64(r rune) bool {
+	isAlphanumeric := 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' || '0' <= r && r <= '9'
+	return !isAlphanumeric && r != '+' && r != '/' && r != '-' && r != '_'
+}
+
 var fromURLAlphabet = strings.NewReplacer("-", "+", "_", "/")
 
 func (s *valueSearch) scanPlain(text string) {
-	for i := range len(text) {
-		if protocol.BeginsWithValue(text[i:]) {
-			if value := text[i : i+protocol.ValueLength]; !slices.Contains(s.found, value) {
-				s.found = append(s.found, value)
-			}
+	for at := strings.IndexByte(text, 'v'); at >= 0; at = strings.IndexByte(text, 'v') {
+		if text = text[at:]; protocol.BeginsWithValue(text) && !slices.Contains(s.found, text[:protocol.ValueLength]) {
+			s.found = append(s.found, text[:protocol.ValueLength])
 		}
+		text = text[1:]
 	}
 }

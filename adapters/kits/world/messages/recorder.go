@@ -215,12 +215,13 @@ func (r *Recorder) deliver(c *call) (number int) {
 // send an entry many times, and the checker then parses it once.
 func (r *Recorder) runsOfItems(entries []any) (runs []any) {
 	var run []any
+	var text []byte
 	for _, entry := range entries {
-		text := string(appendJSON(nil, withoutEmptyLists(entry)))
-		n, isKnown := r.items[text]
+		text = appendJSON(text[:0], withoutEmptyLists(entry))
+		n, isKnown := r.items[string(text)]
 		if !isKnown {
 			n = len(r.items) + 1
-			r.items[text] = n
+			r.items[string(text)] = n
 			r.Record("item", fmt.Sprintf(`"n":%d,"v":%s`, n, text))
 		}
 		// A run is its first and its last number: the entries 3, 4, 5 and 9 give [[3, 5], [9, 9]].

@@ -98,6 +98,9 @@ func appendJSON(out []byte, value any) []byte {
 
 // appendString writes text as it is, other bytes in Base64, and a digest for either if it is long.
 func appendString(out []byte, text string) []byte {
+	if len(text) <= maxText && isPlain(text) {
+		return append(append(append(out, '"'), text...), '"')
+	}
 	if len(text) > maxText {
 		sum := sha256.Sum256([]byte(text))
 		text = strconv.Itoa(len(text)) + " bytes, SHA-256 " + hex.EncodeToString(sum[:8])
@@ -112,6 +115,16 @@ func appendString(out []byte, text string) []byte {
 		out = append(out, c)
 	}
 	return append(out, '"')
+}
+
+// isPlain reports whether a text is ASCII that JSON need not escape, as nearly all are.
+func isPlain(text string) bool {
+	for _, c := range []byte(text) {
+		if c < ' ' || c > '~' || c == '"' || c == '\\' {
+			return false
+		}
+	}
+	return true
 }
 
 func isText(text string) bool {

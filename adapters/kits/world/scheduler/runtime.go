@@ -41,4 +41,5 @@ func nextTimer() (int64, bool)    { return runtime.RaftrefNextTimer() }
 func waiters() int                { return runtime.RaftrefWaiters() }
 func wakeWaiters()                { runtime.RaftrefWakeWaiters() }
 func limitSpin(limit int64)       { runtime.RaftrefLimitSpin(limit) }
+func returns(into []uintptr) int  { return runtime.RaftrefReturns(into) }
 func isStandard(path string) bool { return runtime.RaftrefIsStandard(path) }

@@ -27,7 +27,7 @@ func mix(hash, value uint32) uint32 { return (hash ^ value) * 16777619 }
 // StackHash returns a hash of the calls that have led to the caller. It differs between builds.
 func StackHash() (hash uint32) {
 	var counters [32]uintptr
-	for _, counter := range counters[:runtime.Callers(2, counters[:])] {
+	for _, counter := range counters[:returns(counters[:])] {
 		hash = mix(hash, uint32(counter))
 	}
 	return hash

@@ -49,4 +49,5 @@ func nextTimer() (int64, bool) { panic(unpatched) }
 func waiters() int             { return 0 }
 func wakeWaiters()             {}
 func limitSpin(int64)          { panic(unpatched) }
+func returns([]uintptr) int    { return 0 }
 func isStandard(string) bool   { return false }

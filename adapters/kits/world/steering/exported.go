@@ -27,7 +27,7 @@ func Flush() {
 }
 
 // Record writes a line of the wire, with these fields of a JSON object.
-func Record(event, fields string) { record(event, "%s", fields) }
+func Record(event, fields string) { recordFields(event, fields) }
 
 // Lines returns the number of lines of the wire.
 func Lines() int { return lines }

@@ -141,14 +141,17 @@ func (file *recordFile) flush() {
 
 // record writes a line of the wire. The caller holds mu.
 func record(event string, format string, values ...interface{}) {
+	recordFields(event, fmt.Sprintf(format, values...))
+}
+
+func recordFields(event, fields string) {
 	if lines >= maxLines {
 		endWire(fmt.Sprintf("it has reached the limit of %d lines", maxLines))
 	}
 	if !closed && !isMuted {
 		lines++
 		milliseconds := float64(time.Since(began)) / float64(time.Millisecond)
-		fields := fmt.Sprintf(format, values...)
-		put(wire, fmt.Sprintf("{\"e\":%q,\"t\":%.3f,%s}\n", event, milliseconds, fields))
+		put(wire, `{"e":"`+event+`","t":`+strconv.FormatFloat(milliseconds, 'f', 3, 64)+","+fields+"}\n")
 	}
 }
 

@@ -93,7 +93,6 @@ func (w *world) await(patience time.Duration, holds func() bool) bool {
 		if now() >= end {
 			return false
 		}
-		steering.Flush() // raft-ref kills a run whose files do not grow
 	}
 	return true
 }

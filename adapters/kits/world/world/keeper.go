@@ -16,6 +16,7 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+	"unsafe"
 
 	"raftref/goroutines/link"
 	"raftref/goroutines/steering"
@@ -35,7 +36,7 @@ func keep(socket int) {
 	variables, files := withoutPrefix(os.Environ(), "RAFT_REF_LAB_KEEPER="), []int{syscall.Stdout}
 	common := withoutPrefix(os.Environ(), "RAFT_REF_LAB_")
 	for len(files) > 0 {
-		code := runChild(variables, files)
+		code := runChild(variables, files, socket)
 		link.KillOrphans(keptDir)
 		syscall.Write(socket, []byte(strconv.Itoa(code)))
 		variables, files = nextRequest(socket)
@@ -67,7 +68,7 @@ func nextRequest(socket int) (variables []string, files []int) {
 }
 
 // runChild makes one run. Its first file takes the output, and the others get the descriptors from 3 on.
-func runChild(variables []string, files []int) (code int) {
+func runChild(variables []string, files []int, socket int) (code int) {
 	descriptors := []uintptr{uintptr(syscall.Stdin), uintptr(files[0])}
 	for _, file := range files {
 		descriptors = append(descriptors, uintptr(file))
@@ -75,18 +76,34 @@ func runChild(variables []string, files []int) (code int) {
 			defer syscall.Close(file)
 		}
 	}
+	var handle int
 	pid, err := syscall.ForkExec(os.Args[0], os.Args, &syscall.ProcAttr{
-		Env: variables, Files: descriptors, Sys: &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL},
+		Env: variables, Files: descriptors, Sys: &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, PidFD: &handle},
 	})
 	if err != nil {
 		fmt.Fprintln(os.NewFile(uintptr(files[0]), ""), "cannot start a run:", err)
 		os.Exit(3)
 	}
+	if handle >= 0 && isAbandoned(socket, handle) {
+		syscall.Kill(pid, syscall.SIGKILL)
+	}
+	syscall.Close(handle)
 	status := link.AwaitEnd(pid)
 	if status.Signaled() {
 		return -int(status.Signal())
 	}
 	return status.ExitStatus()
+}
+
+// isAbandoned waits for the end of a run, given its pidfd, and returns true if raft-ref has ended first.
+func isAbandoned(socket, handle int) bool {
+	const readable = 1 // POLLIN
+	watched := [2]struct {
+		descriptor       int32
+		wanted, happened int16
+	}{{int32(socket), readable, 0}, {int32(handle), readable, 0}}
+	syscall.Syscall6(syscall.SYS_PPOLL, uintptr(unsafe.Pointer(&watched)), uintptr(len(watched)), 0, 0, 0, 0)
+	return watched[0].happened != 0
 }
 
 // kept returns the result that an earlier run has computed for the same key, or else computes it.

@@ -16,6 +16,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"raftref/goroutines/disk"
@@ -135,9 +136,10 @@ func (w *world) hasFiles() bool {
 var ignoredVariable = regexp.MustCompile(`^(RAFT_REF_LAB_\w*|GODEBUG|GOGC|GOMEMLIMIT|GOMAXPROCS|GOTRACEBACK|GRPC_\w*|TZ|(?i:\w*_proxy))=`)
 
 // environment returns the variables of a server.
-func environment() []string {
-	return append(slices.DeleteFunc(os.Environ(), ignoredVariable.MatchString), "GOGC=off", "TZ=UTC")
-}
+var environment = sync.OnceValue(func() []string {
+	inherited := slices.DeleteFunc(os.Environ(), ignoredVariable.MatchString)
+	return slices.Clip(append(inherited, "GOGC=off", "TZ=UTC"))
+})
 
 // launch starts a process of the adapter, which first reads the setup.
 func (w *world) launch(options link.Options, setup protocol.Setup) *link.Process {
@@ -244,12 +246,12 @@ func (w *world) start(s *server) {
 	options.Receive[link.Network] = func(data []byte) { w.network.Output(s.id, data) }
 	options.Answer[link.Network] = func(data []byte) []byte { return w.network.Answer(s.id, data) }
 	// This is the usual time of a sync. w.unit is the election timeout.
-	sync := min(w.unit/300, time.Millisecond)
+	syncTime := min(w.unit/300, time.Millisecond)
 	if w.settings.HasHardDisks {
-		sync, s.disk.LosesAll = 15*sync, true
+		syncTime, s.disk.LosesAll = 15*syncTime, true
 	}
 	s.disk.Connect(&options, disk.Settings{
-		Seed: seed, Sync: sync, Order: w.orderAt(s), ReordersNames: w.DiskFaults&protocol.ReorderedWrites != 0,
+		Seed: seed, Sync: syncTime, Order: w.orderAt(s), ReordersNames: w.DiskFaults&protocol.ReorderedWrites != 0,
 		// DISK_MODEL selects the disk of an older release, for the runs that it has saved.
 		IsBarePOSIX: w.BarePOSIX, IsFirstModel: steering.Number("DISK_MODEL") == 1,
 		IsLenient: slices.Contains([]int64{1, 2}, steering.Number("DISK_MODEL")),

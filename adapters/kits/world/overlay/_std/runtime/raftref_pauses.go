@@ -2,6 +2,8 @@
 
 package runtime
 
+import "unsafe"
+
 // The kinds of points.
 const (
 	RaftrefSwitch = iota // a channel, a select, a go statement, or the moment after an unlock
@@ -31,6 +33,13 @@ var RaftrefPoints uint64
 
 // RaftrefSelf returns the state of the calling goroutine.
 func RaftrefSelf() *RaftrefGoroutine { return &getg().raftref }
+
+// RaftrefReturns is a fast form of Callers, which follows the frame pointers and ignores inlining.
+//
+//go:noinline
+func RaftrefReturns(addresses []uintptr) int {
+	return fpTracebackPCs(unsafe.Pointer(getfp()), addresses)
+}
 
 // RaftrefPoint calls the hook. It returns whether the goroutine must not wait for a lock.
 func RaftrefPoint(kind int) bool {
