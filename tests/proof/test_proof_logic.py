@@ -111,3 +111,10 @@ def test_a_script_declares_free_symbols_and_numbers_bound_variables() -> None:
         "(assert (not p))",
         "(check-sat)",
     ]
+
+
+def test_a_formula_is_named_anew_in_each_script():
+    first, second = (Expr("Bool", f"b_{number}") for number in (7, 3))
+    both = Expr("Bool", "and", (first, second))
+    assert "(assert (and b0 b1))" in script({"both": both}, first)
+    assert "(assert (and b1 b0))" in script({"second": second, "both": both}, first)

@@ -7,6 +7,7 @@ whether a solver finds a proof may depend on names.
 import re
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
+from functools import lru_cache
 
 from spec.proof.logic.formulas import (
     OPERATORS,
@@ -24,6 +25,7 @@ LABEL = "by:"
 SORT_DECLARATIONS = tuple(f"(declare-sort {sort} 0)" for sort in UNINTERPRETED)
 
 _VARIABLE = re.compile(r"[a-z]_\d+")
+_MOST_CACHED = 1024
 
 
 def script(hypotheses: Mapping[str, Expr], goal: Expr, *, cores: bool = False) -> str:
@@ -50,16 +52,11 @@ def declarations(formulas: Iterable[Expr], printer: Printer) -> list[str]:
     found: dict[str, str] = {}
     has_members = False
     for formula in formulas:
-        skipped = {"true", "false", *OPERATORS, *QUANTIFIERS}
-        for part in subexpressions(formula):  # a quantifier precedes its variables
-            has_members = has_members or part.sort == "Members"
-            if part.bound:
-                skipped.update(variable.head for variable in part.bound)
-            elif part.head not in skipped and not is_number(part):
-                skipped.add(part.head)
-                sorts = " ".join(argument.sort for argument in part.arguments)
-                name = printer.symbol(part)
-                found[name] = f"(declare-fun {name} ({sorts}) {part.sort})"
+        signatures, uses_members = _symbols(_Identical(formula))
+        has_members |= uses_members
+        for head, signature in signatures.items():
+            name = printer.name(head)
+            found[name] = f"(declare-fun {name} {signature})"
     return [*(["(declare-sort Members 0)"] if has_members else []), *found.values()]
 
 
@@ -74,17 +71,65 @@ class Printer:
 
     _names: dict[str, str] = field(default_factory=dict)
 
-    def symbol(self, expr: Expr) -> str:
-        """The name of the outermost function, constant or variable of an expression."""
-        if not _VARIABLE.fullmatch(expr.head):
-            return expr.head
-        return self._names.setdefault(expr.head, f"{expr.head[0]}{len(self._names)}")
+    def name(self, head: str) -> str:
+        """The name of a function, constant or variable in the text."""
+        if not _VARIABLE.fullmatch(head):
+            return head
+        return self._names.setdefault(head, f"{head[0]}{len(self._names)}")
 
     def text(self, expr: Expr) -> str:
         """An expression in SMT-LIB."""
+        template, variables = _template(_Identical(expr))
+        return template.format(*map(self.name, variables))
+
+
+@dataclass(frozen=True, slots=True)
+class _Identical:
+    """A formula as the key of a cache: a proof has the same hypotheses in hundreds of scripts. Its
+    own hash would take as long as writing it."""
+
+    formula: Expr
+
+    def __hash__(self) -> int:
+        return id(self.formula)
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, _Identical) and self.formula is other.formula
+
+
+@lru_cache(maxsize=_MOST_CACHED)
+def _template(key: _Identical) -> tuple[str, tuple[str, ...]]:
+    """A formula's text with a numbered field for each variable, and these in that order."""
+    numbers: dict[str, int] = {}
+
+    def symbol(expr: Expr) -> str:
+        if not _VARIABLE.fullmatch(expr.head):
+            return expr.head.replace("{", "{{").replace("}", "}}")
+        return f"{{{numbers.setdefault(expr.head, len(numbers))}}}"
+
+    def text(expr: Expr) -> str:
         if expr.bound:
-            bound = " ".join(f"({self.symbol(each)} {each.sort})" for each in expr.bound)
-            return f"({expr.head} ({bound}) {self.text(expr.arguments[0])})"
+            bound = " ".join(f"({symbol(each)} {each.sort})" for each in expr.bound)
+            return f"({expr.head} ({bound}) {text(expr.arguments[0])})"
         if not expr.arguments:
-            return self.symbol(expr)
-        return f"({self.symbol(expr)} {' '.join(map(self.text, expr.arguments))})"
+            return symbol(expr)
+        return f"({symbol(expr)} {' '.join(map(text, expr.arguments))})"
+
+    return text(key.formula), tuple(numbers)
+
+
+@lru_cache(maxsize=_MOST_CACHED)
+def _symbols(key: _Identical) -> tuple[Mapping[str, str], bool]:
+    """The signature of each free symbol of a formula, and whether it uses the sort `Members`."""
+    signatures: dict[str, str] = {}
+    has_members = False
+    skipped = {"true", "false", *OPERATORS, *QUANTIFIERS}
+    for part in subexpressions(key.formula):  # a quantifier precedes its variables
+        has_members = has_members or part.sort == "Members"
+        if part.bound:
+            skipped.update(variable.head for variable in part.bound)
+        elif part.head not in skipped and not is_number(part):
+            skipped.add(part.head)
+            sorts = " ".join(argument.sort for argument in part.arguments)
+            signatures[part.head] = f"({sorts}) {part.sort}"
+    return signatures, has_members
