@@ -26,9 +26,13 @@ _SHOWN_LINES = 40
 
 
 def build_project(
-    project: Project, say: Callable[[str], None], confinement: Confinement | None = None
+    project: Project,
+    say: Callable[[str], None],
+    confinement: Confinement | None = None,
+    original: Project | None = None,
 ) -> None:
-    """Install the kits, and run the build. ``say`` gets the output of a build that fails.
+    """Install the kits, and run the build. ``say`` gets the output of a build that fails. A copy
+    that differs from its built ``original`` only by probes takes the world of that.
 
     Raises:
         TargetError: if it fails, or leaves no adapter.
@@ -55,7 +59,9 @@ def build_project(
         _link_supervisor(project, say)
         return
     _require_program(project, environment)
-    if build and has_threads:
+    if build and has_threads and original:
+        update_link(project.directory / WORLD, original.directory / WORLD)
+    elif build and has_threads:
         refuse_cgo(project, environment, is_built=True)
         build_world(project, environment)
 

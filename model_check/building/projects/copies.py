@@ -82,10 +82,13 @@ def built_copy(
     purpose: str,
     say: Callable[[str], None],
     cargo_settings: Sequence[str] = (),
+    *,
+    adds_only_probes: bool = False,
 ) -> Project:
     """Return ``project`` as built from the files of ``tree``. The copy is valid until this process
     ends, and is kept for the next one with the same ``purpose``. The ``cargo_settings``, such as
-    ``debug = 1``, apply to the project's own crates in a release build.
+    ``debug = 1``, apply to the project's own crates in a release build. If ``tree``
+    ``adds_only_probes``, the project itself must be built already.
 
     Raises:
         TargetError: if it cannot be built.
@@ -104,7 +107,7 @@ def built_copy(
         copy.directory.mkdir(parents=True, exist_ok=True)
         confinement = Confinement(place, {Path(name).name for name in tree}, project.root)
         try:
-            build_project(copy, say, confinement)
+            build_project(copy, say, confinement, project if adds_only_probes else None)
         except WriteDenied as denied:
             line = copy.line_of("build") or project.line_of("build")
             raise WriteDenied(f"{project}, line {line}: {denied}") from None

@@ -131,7 +131,8 @@ def probed_project(
         def attempt(ignored: IgnoredDependencies, say: Callable[[str], None]) -> ProbedProject:
             place = f"{name}-with-ignored" if ignored.files else name
             try:
-                copy = built_copy(project, ignored.files | edited, place, say, settings)
+                files = ignored.files | edited
+                copy = built_copy(project, files, place, say, settings, adds_only_probes=True)
             except TargetError as error:
                 raise type(error)(f"a copy with probes does not build: {error}") from None
             built = ProbedProject(
