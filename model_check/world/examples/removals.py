@@ -22,7 +22,8 @@ _LEAST_GAIN = 0.14
 _GAIN_TO_GO_FIRST = 0.6
 """The expected gain from which a removal of faults comes before any of commands."""
 _FAULT_GAIN = 2
-"""The gain from the removal of a fault or a load, which takes several steps of a story."""
+"""The gain from the removal of a fault or a load, which takes several steps of a story, and of a
+choice, which would mislead its reader."""
 _USUAL_FAULTS = 2
 _USUAL_COMMANDS = 1.5
 """The numbers of items that a finding is first taken to need. Low ones make bold attempts."""
@@ -113,7 +114,7 @@ def _first_guesses(group: SimilarViolations) -> Iterator[_Guess]:
     for number, item in enumerate(schedule.items):
         kind = item["kind"]
         if kind in CHOICES:
-            yield _Guess(number, _OF_CHOICE, 1)
+            yield _Guess(number, _OF_CHOICE, _FAULT_GAIN)
         elif kind == "load":
             yield _Guess(number, _OF_FAULT, _FAULT_GAIN)
         elif kind not in COMMANDS:
