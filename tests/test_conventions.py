@@ -20,28 +20,6 @@ def files() -> list[Path]:
     return sorted(path for package in PACKAGES for path in (ROOT / package).rglob("*.py"))
 
 
-def test_python_calls_no_function_that_is_only_inlined() -> None:
-    """Such a call would crash the process."""
-    functions = [
-        (node, {ast.unparse(each) for each in node.decorator_list})
-        for path in (ROOT / "model_check/kernel").rglob("*.py")
-        if path.parent.name in ("engine", "distributed")
-        for node in ast.walk(ast.parse(path.read_text("utf-8")))
-        if isinstance(node, ast.FunctionDef)
-    ]
-    inlined = {node.name for node, decorators in functions if "inlined" in decorators}
-    used = {
-        name.id
-        for node, decorators in functions
-        if decorators.isdisjoint({"inlined", "compiled", "compiled_and_inlined"})
-        for call in ast.walk(node)
-        if isinstance(call, ast.Call) and isinstance(name := call.func, ast.Name)
-    }
-    assert "gather" in inlined
-    assert "expand" in used
-    assert used & inlined == set()
-
-
 def imported(tree: ast.Module) -> Iterator[str]:
     for node in ast.walk(tree):
         match node:

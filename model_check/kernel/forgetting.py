@@ -15,6 +15,7 @@ induction on the length of a run, no run of the full system leaves these states.
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Collection, Hashable, Mapping
 from dataclasses import dataclass
+from functools import partial
 from typing import Any, Literal
 
 from model_check.kernel.explore import UnsoundReductionError
@@ -56,7 +57,8 @@ class Forgetting[L: Hashable, S: Hashable, M: Hashable](ABC):
         self._kept = policy.kept
         # Otherwise, two equivalent messages allow one more delivery than one message does.
         self._subsumes = policy.subsume and system.network.keeps_delivered
-        self._claims = Memo(self._checked_claim)
+        self._claims = Memo(self._claims_at)
+        """By receiver, and then by message."""
         self._drops: dict[tuple[L, int, int | None], None] = {}
         """Each receiver and message dropped so far, with the message that subsumes it, if any."""
 
@@ -82,17 +84,28 @@ class Forgetting[L: Hashable, S: Hashable, M: Hashable](ABC):
         Raises:
             RefutedClaimError: if a claim about one of them is wrong in this state.
         """
-        claims = {it: claim for it in messages if (claim := self._claims[local, it]) is not None}
+        claims = self._claims[local]
         least: dict[Hashable, tuple[tuple[int, ...], int]] = {}
-        for message, claim in claims.items():
-            if claim != "dead":
-                ranked = claim.rank, message
-                least[claim.kind] = min(least.get(claim.kind, ranked), ranked)
+        claimed = []
+        for message in messages:
+            claim = claims[message]
+            if claim is None:
+                continue
+            claimed.append((message, claim))
+            if not isinstance(claim, str):
+                kind, rank = claim
+                if kind not in least or (rank, message) < least[kind]:
+                    least[kind] = rank, message
         dropped = []
-        for message, claim in claims.items():
-            if claim == "dead" or claim.rank > least[claim.kind][0]:
-                self._verify(local, message, None if claim == "dead" else least[claim.kind][1])
-                dropped.append(message)
+        for message, claim in claimed:
+            other = None
+            if not isinstance(claim, str):
+                least_rank, other = least[claim.kind]
+                if claim.rank == least_rank:
+                    continue
+            if (local, message, other) not in self._drops:
+                self._verify(local, message, other)
+            dropped.append(message)
         return tuple(dropped)
 
     def check_lasting(
@@ -133,13 +146,14 @@ class Forgetting[L: Hashable, S: Hashable, M: Hashable](ABC):
         found = self._node.equivalence(state, message) if self._subsumes else None
         return "dead" if found is not None and found.kind is None else found
 
-    def _checked_claim(self, key: tuple[L, int]) -> Claim:
-        """The `claim`. An engine that uses symmetry also checks the images of ``key``."""
-        return self.claim(*key)
+    def _claims_at(self, local: L) -> Memo[int, Claim]:
+        return Memo(partial(self._checked_claim, local))
+
+    def _checked_claim(self, local: L, message: int) -> Claim:
+        """The `claim`. An engine that uses symmetry also checks the images of its arguments."""
+        return self.claim(local, message)
 
     def _verify(self, local: L, message: int, other: int | None) -> None:
-        if (local, message, other) in self._drops:
-            return
         if other is None and self.has_effect(local, message):
             raise self._refuted(local, message, other, "has an effect")
         if other is not None and self.effects(local, message) != self.effects(local, other):

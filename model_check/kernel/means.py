@@ -50,16 +50,16 @@ class Means:
     engine: EngineName = option(
         "compiled",
         choices=ENGINE_NAMES,
-        help="compiled: fast. reference: into a networkx graph; slower and larger, but starts "
-        "without compiling. symbolic: keeps the messages in flight in decision diagrams; for "
+        help="compiled: fast. reference: into a networkx graph; slower and larger. "
+        "symbolic: keeps the messages in flight in decision diagrams; for "
         "--network fifo and once. ray: the compiled one on a Ray cluster; needs raft-ref[ray].",
     )
     address: str | None = option(None, help=ADDRESS_HELP, needs=("engine ray",))
     workers: int | None = option(
         None,
         least=1,
-        help="Number of parallel workers; by default, one per processor. Only a beam search, or a "
-        "large search with --eager, depends on it.",
+        help="Number of parallel workers; by default, one per processor. Only a beam search "
+        "depends on it.",
         needs=("engine compiled or ray",),
     )
     symmetry: bool | None = option(

@@ -17,6 +17,7 @@ from abc import ABC, abstractmethod
 from bisect import insort
 from collections.abc import Callable, Collection, Hashable, Iterable, Iterator
 from dataclasses import dataclass
+from itertools import filterfalse, repeat
 
 from model_check.kernel.actions import Deliver, Lose
 from model_check.kernel.contracts import ContractError
@@ -113,23 +114,21 @@ class Replayable[M: Hashable](Network[M, "Messages[M]"]):
         return ()
 
     def send(self, in_flight: Messages[M], messages: tuple[Addressed[M], ...]) -> Messages[M]:
-        if all(message in in_flight for _, message in messages):
-            return in_flight
         merged = list(in_flight)
         for _, message in messages:
             if message not in merged:
                 insort(merged, message, key=repr)
                 _require_distinct_repr(merged, message)
-        return tuple(merged)
+        return tuple(merged) if len(merged) > len(in_flight) else in_flight
 
     def messages(self, in_flight: Messages[M]) -> tuple[M, ...]:
         return in_flight
 
     def deliveries(self, in_flight: Messages[M]) -> Iterator[tuple[Deliver[M], Messages[M]]]:
-        return ((Deliver(message), in_flight) for message in in_flight)
+        return zip(map(Deliver, in_flight), repeat(in_flight))
 
     def without(self, in_flight: Messages[M], messages: Collection[M]) -> Messages[M]:
-        return tuple(message for message in in_flight if message not in messages)
+        return tuple(filterfalse(messages.__contains__, in_flight))
 
     def losses(self, in_flight: Messages[M]) -> tuple[()]:
         return ()
@@ -237,6 +236,5 @@ def _require_distinct_repr[M: Hashable](messages: list[M], message: M) -> None:
     tuples.
     """
     place = messages.index(message)
-    text = repr(message)
-    if any(repr(other) == text for other in messages[max(place - 1, 0) : place]):
-        raise ContractError(f"two different messages have the same repr, {text}")
+    if place and repr(messages[place - 1]) == repr(message):
+        raise ContractError(f"two different messages have the same repr, {message!r}")

@@ -14,7 +14,7 @@ from model_check.cli.main import main, run
 from model_check.conform.answer.stepped.play import play_summary
 from model_check.explain.exploration import warnings
 from model_check.kernel.engine import compiling, explorer, prepared
-from model_check.kernel.engine.compiled import FUNCTIONS, compiled
+from model_check.kernel.engine.compiled import FUNCTIONS, INTERPRETER, compiled
 from model_check.kernel.engine.symmetry import RenamingGroup
 from model_check.kernel.explore import COMPILING, Budget
 from model_check.raft.bounds import Bounds
@@ -170,8 +170,10 @@ def test_more_renamings_than_can_be_kept_are_not_made_use_of(
 def test_compiling_ends_when_the_time_is_up(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(prepared, "is_prepared", lambda: False)
     monkeypatch.setattr(prepared, "_CHILD", "import time; time.sleep(600)")
+    monkeypatch.setattr(prepared, "MOST_INTERPRETED", 0)
+    monkeypatch.setattr(INTERPRETER, "is_used", False)  # so that its change is undone
     found = check(Setup(bounds=Bounds()), Budget(deadline=out_of_time_when(COMPILING))).exploration
-    assert (found.verdict, found.states) == ("inconclusive", 0)
+    assert (found.verdict, found.states) == ("inconclusive", 1)
     assert found.stopped_by == f"the budget of 1 seconds, while {COMPILING}"
 
 
@@ -200,6 +202,7 @@ def test_what_is_compiled_is_not_compiled_again(monkeypatch: pytest.MonkeyPatch)
 @pytest.mark.parametrize("network", ["replayable", "once", "fifo"])
 def test_nothing_is_compiled_while_exploring(network: str) -> None:
     setup = Setup(bounds=Bounds(max_log=0, restarts=True), network=network)  # type: ignore[arg-type] # one of them
+    prepared.prepare(Deadline())
     before = {each.__name__: dict(each.stats.cache_misses) for each in FUNCTIONS}
     check(setup, Budget(max_states=300), Means(workers=2))
     assert before == {each.__name__: dict(each.stats.cache_misses) for each in FUNCTIONS}
@@ -231,6 +234,7 @@ def test_functions_are_compiled_where_nothing_can_be_kept(monkeypatch: pytest.Mo
     def double(number: int) -> int:
         return 2 * number
 
+    monkeypatch.setattr(INTERPRETER, "is_used", False)
     function = compiled(double)
     kept = FUNCTIONS.pop().stats.cache_path
     assert function(21) == 42

@@ -6,9 +6,9 @@ from typing import Any
 import numpy as np
 import pytest
 
-from model_check.kernel.engine import explorer, growing, layout, symmetry
+from model_check.kernel.engine import explorer, growing, layout, search, symmetry
 from model_check.kernel.engine.base_columns import BaseColumns
-from model_check.kernel.engine.compiled import EMPTY_KEY, UNKNOWN, Int64s
+from model_check.kernel.engine.compiled import UNKNOWN, Int64s
 from model_check.kernel.engine.component_steps import component_of
 from model_check.kernel.engine.derived import derive
 from model_check.kernel.engine.search import EngineOptions
@@ -64,7 +64,7 @@ def test_an_entry_that_was_filled_in_is_never_missed_again(
 ) -> None:
     """Otherwise, the search would never end."""
     filled: set[tuple[object, ...]] = set()
-    fill, fill_base = Tables.fill, BaseColumns.fill
+    fill, fill_base = Tables.derive, BaseColumns.fill
 
     def note(*miss: object) -> None:
         assert miss not in filled
@@ -79,10 +79,10 @@ def test_an_entry_that_was_filled_in_is_never_missed_again(
         note("base", kind, high, low)
         fill_base(base, kind, high, low)
 
-    monkeypatch.setattr(Tables, "fill", fill_once)
+    monkeypatch.setattr(Tables, "derive", fill_once)
     monkeypatch.setattr(BaseColumns, "fill", fill_base_once)
     # Compiling ahead of time runs a search in another process, where nothing would end it.
-    monkeypatch.setattr(explorer, "prepare", lambda deadline: None)
+    monkeypatch.setattr(search, "prepare_if_worthwhile", lambda *_: None)
     if group == "large":
         monkeypatch.setattr(symmetry, "LARGEST_SMALL_GROUP", 1)
     system = replace(ELECTION, network=network).system()
@@ -107,7 +107,7 @@ def test_a_derivation_that_misses_leaves_no_entries_behind(network: NetworkName)
 def test_dead_messages_are_sought_only_on_links_that_have_messages() -> None:
     tables = tables_after(counters(Counters(count=3, limit=1)), replace(ONE, forget=True))
     known = tables.kernel_tables()
-    keys = known.dropped_keys[known.dropped_keys != EMPTY_KEY].tolist()
+    keys = known.dropped[known.dropped[:, 0] != UNKNOWN, 0].tolist()
     assert keys
     assert all(inbox != 0 for inbox, _ in (divmod(key, 1 << 32) for key in keys))
 
@@ -131,8 +131,8 @@ ROOM = {
     "remaining_targets": (layout.REMAINING, 1),
     "least_renamings": (layout.LEAST_RENAMINGS, 1),
     "received": (layout.RECEIVED, 2),
-    "component_keys": (layout.COMPONENTS, 2),
-    "pruned_keys": (layout.PRUNED, 2),
+    "components": (layout.COMPONENTS, 2),
+    "pruned": (layout.PRUNED, 2),
 }
 """By table: its counter, and the slots that it needs for a row. Hash tables stay half empty."""
 

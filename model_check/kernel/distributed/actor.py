@@ -61,7 +61,7 @@ class PartitionActor:
     def __init__(self, setup: WorkerSetup) -> None:
         self._setup = setup
         self._replica = TableReplica()
-        self._buffers = worker_buffers(setup.group, setup.owners, setup.batch, setup.room)
+        self._buffers = worker_buffers(setup.group, setup.owners, setup.portion, setup.room)
         self._inbox = worker_buffers(setup.group, 1, 0, setup.room)
         self._expanding = 0.0
 

@@ -17,7 +17,8 @@ from model_check.kernel.distributed.actor import PartitionActor, StoredBatch
 from model_check.kernel.distributed.connection import answers, end_actors, processors, start_actors
 from model_check.kernel.distributed.increments import TablePublisher
 from model_check.kernel.engine.ancestors import TargetRows
-from model_check.kernel.engine.compiled import Int32s, Int64s, UInt32s
+from model_check.kernel.engine.batches import keyed_places
+from model_check.kernel.engine.compiled import Int32s, Int64s, UInt32s, UInt64s
 from model_check.kernel.engine.prepared import source_stamp
 from model_check.kernel.engine.storage import (
     HIGHEST_NUMBER,
@@ -85,8 +86,10 @@ class ActorWorkers:
         self._room = StorageBudget(replace(budget, spill=None))  # for the tables
         self._tables = tables
         self._publisher = TablePublisher()
-        self._misses: Int64s | None = np.empty((0, 3), np.int64)
-        """The table misses of the last superstep; None if the actors' tables are up to date."""
+        self._misses = np.empty((0, 3), np.int64)
+        """The table misses since the last increment."""
+        self._published: int | None = None
+        """`Tables.rounds` at that increment."""
         self._storing: dict[int, Any] = {}
         """For each actor that is storing successors: the Ray reference to its `StoredBatch`."""
         self._processors = processors()
@@ -120,7 +123,16 @@ class ActorWorkers:
         ]
         answers(begun, check)
 
-    def expand(self, batches: Sequence[Int64s]) -> list[ExpandedBatch]:
+    def keyed_places(self, level: Sequence[range]) -> list[UInt64s]:
+        calls = [
+            actor.call.remote(keyed_places, places)
+            for actor, places in zip(self._actors, level, strict=True)
+        ]
+        return answers(calls, self._deadline.check)
+
+    def expand(
+        self, batches: Sequence[Int64s], meanwhile: Callable[[], None]
+    ) -> list[ExpandedBatch]:
         owners = self._setup.owners
         widths = self._tables.widths
         increment = self._publish()
@@ -143,11 +155,11 @@ class ActorWorkers:
         may_be_near = self._most < HIGHEST_NUMBER and self._spare() < owners**2 * self._setup.room
         if not may_be_near:
             begin_storing(in_turn=False)
+        meanwhile()
         results: list[ExpandedBatch] = answers(reports, self._deadline.check)
         if may_be_near:
             begin_storing(in_turn=sum(each.successors for each in results) > self._spare())
-        misses = np.concatenate([each.misses for each in results])
-        self._misses = misses if len(misses) else None
+        self._misses = np.concatenate([self._misses, *(each.misses for each in results)])
         self._counters.supersteps += 1
         return results
 
@@ -162,11 +174,12 @@ class ActorWorkers:
 
     def _publish(self) -> object:
         """A Ray reference to the table changes since the last call; empty if nothing was missed."""
-        if self._misses is None:
-            return {}
         tables = self._tables
+        if self._published == tables.rounds:
+            return {}
+        self._published = tables.rounds
         misses = distinct_misses(self._misses)
-        self._misses = None
+        self._misses = misses[:0]
         increment = self._publisher.increment(tables.kernel_tables(), tables.rows_used(), misses)
         parts = (each for change in increment.values() for each in change)
         self._counters.table_bytes += sum(getattr(each, "nbytes", 0) for each in parts)
@@ -190,7 +203,8 @@ class ActorWorkers:
     def _reports(self) -> list[StoredBatch]:
         return [each.last for each in self.partitions if each.last is not None]
 
-    def store(self) -> str | None:
+    def store(self, meanwhile: Callable[[], None]) -> str | None:
+        meanwhile()
         self._await_stores()
         return next((each.why_full for each in self._reports() if each.why_full), None)
 
@@ -206,7 +220,7 @@ class ActorWorkers:
 
 
 def _compact(batch: Int64s) -> range | Int64s:
-    """Ascending places as a range if they have no gaps: that needs no object in the store."""
-    if len(batch) and batch[-1] - batch[0] + 1 == len(batch):
+    """Places as a range if they are consecutive: that needs no object in the store."""
+    if len(batch) and (np.diff(batch) == 1).all():
         return range(batch[0], batch[-1] + 1)
     return batch

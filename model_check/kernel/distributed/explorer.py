@@ -54,7 +54,7 @@ def _explore_resuming[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Has
     from model_check.kernel.distributed.driver import ActorWorkers  # imports Ray
 
     options = replace(options, workers=options.workers or processors())
-    if not (options.eager or options.beam):  # their figures depend on the order of the search
+    if not (options.eager or options.beam):  # their figures depend on the batches
         options = replace(options, batch_factor=BATCH_FACTOR)
     resumed_from: list[object] = []
     while True:

@@ -5,7 +5,7 @@ The compiled search looks up its steps in tables that grow as it goes. On a Ray 
 changes, an *increment*, to the copy that each worker has.
 
 Compiled functions keep no record of what they write. The two largest tables need none: `entries`
-only grows at its end, and the new keys of `received` are the misses that were just filled in. For
+only grows at its end, and the new keys of `received` are among the misses of the workers. For
 the others, the driver keeps a copy, and sends the difference to that.
 """
 
@@ -16,7 +16,8 @@ import numpy as np
 import numpy.typing as npt
 
 from model_check.kernel.engine.compiled import UNKNOWN, Int64s
-from model_check.kernel.engine.growing import move_received, received_rows
+from model_check.kernel.engine.growing import APPEND_ONLY
+from model_check.kernel.engine.hash_tables import put_all, slots_with
 from model_check.kernel.engine.layout import (
     MISS_RECEIVED,
     GroupTables,
@@ -27,9 +28,6 @@ from model_check.kernel.engine.layout import (
 type _Array = npt.NDArray[Any]
 
 _NESTED = {"symmetry": LabellingTables, "group": GroupTables}
-_APPEND_ONLY = frozenset(
-    ("local", "outbox", "inbox", "views", "entries", "entry_reached", "remaining_targets")
-)
 
 
 class ArrayChange(NamedTuple):
@@ -56,7 +54,7 @@ class TableReplica:
         for name, (shape, places, values) in increment.items():
             array = self.grown(name, shape, values.dtype)
             if places is None:
-                move_received(values.copy(), array)
+                put_all(array, values.copy())
             else:
                 array.reshape(-1)[places] = values
 
@@ -66,7 +64,7 @@ class TableReplica:
         if old is None or old.shape != shape:
             new = self._arrays[name] = np.full(shape, np.array(UNKNOWN).astype(dtype))
             if old is not None and name == "received":
-                move_received(old, new)
+                put_all(new, old)
             elif old is not None:
                 new[: len(old)] = old
         return self._arrays[name]
@@ -89,11 +87,13 @@ class TablePublisher:
         self._copy = TableReplica()
         self._sent: dict[str, tuple[tuple[int, ...], int]] = {}
         """By table: its shape at the last increment, and the number of values in use."""
+        self._awaited = np.empty((0, 2), np.int64)
+        """The keys of `received` that were missed, and are not filled in yet."""
 
     def increment(
         self, tables: KernelTables, used: Mapping[str, int], misses: Int64s
     ) -> TableIncrement:
-        """The changes since the last call, after which ``misses`` were filled in.
+        """The changes since the last call, after which the workers had these ``misses``.
 
         ``used`` is the number of rows in use, where that is known.
         """
@@ -102,9 +102,9 @@ class TablePublisher:
             shape, before = self._sent.get(name, (None, 0))
             values = (array[: used[name]] if name in used else array).reshape(-1)
             if name == "received":
-                rows = _new_rows(array, None if shape is None else misses)
+                rows = self._new_rows(array, None if shape is None else misses)
                 change = ArrayChange(array.shape, None, rows)
-            elif name in _APPEND_ONLY:
+            elif name in APPEND_ONLY:
                 change = ArrayChange(array.shape, slice(before, len(values)), values[before:])
             else:
                 old = self._copy.grown(name, array.shape, array.dtype).reshape(-1)
@@ -116,11 +116,14 @@ class TablePublisher:
             self._sent[name] = array.shape, len(values)
         return increment
 
-
-def _new_rows(received: Int64s, misses: Int64s | None) -> Int64s:
-    if misses is None:
-        return received.compress(received[:, 0] != UNKNOWN, axis=0)
-    return received_rows(received, misses[misses[:, 0] == MISS_RECEIVED])
+    def _new_rows(self, received: Int64s, misses: Int64s | None) -> Int64s:
+        if misses is None:
+            return received.compress(received[:, 0] != UNKNOWN, axis=0)
+        keys = np.concatenate((self._awaited, misses[misses[:, 0] == MISS_RECEIVED, 1:]))
+        slots = slots_with(received, keys)
+        is_filled = slots[:, 0] != UNKNOWN
+        self._awaited = keys[~is_filled]
+        return slots.compress(is_filled, axis=0)
 
 
 def _arrays_of(tables: NamedTuple) -> Iterator[tuple[str, _Array]]:

@@ -19,18 +19,20 @@ tables* are what the search reads: the derived tables and the answers of the mon
 
 **Misses.** Tables are filled on demand. When a compiled function finds no entry, it records a
 *miss*: the kind of the entry and its key. The search then discards what it has written for the
-current row, defers the row, and goes on. After each batch, the distinct misses are filled in, and
-the deferred rows are expanded again. Deriving an entry may in turn miss entries of the base tables,
-for which Python code calls the system. Since entries never change, all rows stored before remain
-valid.
+current row, defers the row, and goes on. The distinct misses of a batch are filled in while the
+next batch is expanded, and the deferred rows join the batch after that. Deriving an entry may in
+turn miss entries of the base tables, for which Python code calls the system. Since entries never
+change, all rows stored before remain valid.
 
 **Workers.** Each worker is a thread that owns one partition of the states; the hash of a row
 determines its owner. Work alternates between two phases. First, each worker expands rows of its own
 partition, and writes the successors to its own buffers, one for each owner. Then each worker stores
 the rows that all buffers hold for it, unless they are known. All workers wait for each other
-between phases, and the tables only change in between, on the main thread. So there are no locks,
-and the figures do not depend on the number of workers. Compiled functions release Python's global
-interpreter lock. See `workers`; `model_check.kernel.distributed` has workers on other machines.
+between phases. The main thread works beside them: it asks the system during the first phase, and
+writes to the kernel tables during the second, when nobody reads them. So no table has a lock.
+Compiled functions release Python's global interpreter lock. The figures do not depend on the number
+of workers; with eager steps, `batches` sees to that. See `workers` and `threads`;
+`model_check.kernel.distributed` has workers on other machines.
 
 **Symmetry.** Of each orbit, only the canonical representative is stored: the least row, compared
 number by number; with a large group, the least of those that `labelling` selects. Which state that
@@ -41,8 +43,9 @@ those of the full state space. See `symmetry`.
 **Checkpoints.** Rows and tables only grow, so a checkpoint appends to files. See `resuming`.
 
 **Speed.** The kernels mostly wait for memory and for mispredicted branches. Prefetching helps, as
-do indexes that are known not to be negative. Compiling `kernels.expand` for exactly three nodes and
-without reductions was tried: it saved about a tenth of its time, and would double the compiling.
+do indexes that are known not to be negative. Compiling `kernels.expand` for exactly three nodes
+saves about a tenth of its time, but would double the compiling. Until the kernels are compiled,
+Python interprets them, so that a small search need not wait.
 
 **Nothing is approximate.** A row determines its state exactly, and rows are compared in full. A
 hash only says where to look. So there is no probability of missing a state, unlike with bitstate
@@ -55,8 +58,9 @@ fills in the misses. `base_columns` has the base tables, from the numbers in `va
 `derived` and `component_steps` compute the derived tables, `derived_images` their renamings, and
 `property_tables` the results of properties. `ancestors` and `runs` reconstruct counterexamples.
 `compiled` has Numba's decorators, and `intrinsics` three processor instructions. `prepared` has all
-functions compiled ahead of time, by the program `compiling`. `arrays` has two containers, `buffers`
-a worker's scratch arrays, and `growing` enlarges the tables. `position` says how far a search has
-come. `beam` expands only some states of a level, `global_properties` checks the properties that
-need a whole state, and `first_uses` finds the first state that enables each local step.
+functions compiled ahead of time, by the program `compiling`. `hash_tables` and `arrays` have the
+containers, `buffers` a worker's scratch arrays, and `growing` enlarges the tables. `position` says
+how far a search has come. `beam` expands only some states of a level, `global_properties` checks
+the properties that need a whole state, and `first_uses` finds the first state that enables each
+local step.
 """

@@ -12,7 +12,8 @@ from collections.abc import Sequence
 import numpy as np
 import numpy.typing as npt
 
-from model_check.kernel.engine.compiled import EMPTY_KEY, UNKNOWN, Int32s, Int64s, UInt64s, put_all
+from model_check.kernel.engine.compiled import UNKNOWN, Int64s
+from model_check.kernel.engine.hash_tables import empty_table, put_all, with_room_for
 
 
 class GrowingArray[Whole: (np.int32, np.int64)]:
@@ -23,6 +24,7 @@ class GrowingArray[Whole: (np.int32, np.int64)]:
         self._data: npt.NDArray[Whole] = np.full((64, *self._shape), UNKNOWN, dtype)
         self._length = 0
         self._pending: list[int | Sequence[int]] = []
+        self._changed: dict[int, Sequence[int] | Int64s] = {}
         self.checksum = 0
         """The checksum of all that was written, up to the last access to `array`."""
 
@@ -38,11 +40,8 @@ class GrowingArray[Whole: (np.int32, np.int64)]:
         self._pending.extend(values)
 
     def put(self, at: int, row: Sequence[int] | Int64s) -> None:
-        """Set a row, and `pad` the array up to it."""
-        if at >= self._length:
-            self.pad(at + 1)
-        self.array[at] = row
-        self.checksum = zlib.crc32(self._data[at].tobytes(), self.checksum ^ at)
+        """Set a row, and `pad` the array up to it. It, too, is copied on the next access."""
+        self._changed[at] = row
 
     def pad(self, length: int) -> None:
         """Extend the array to at least ``length`` with `UNKNOWN`."""
@@ -59,6 +58,13 @@ class GrowingArray[Whole: (np.int32, np.int64)]:
             self.checksum = zlib.crc32(self._data[self._length : end].tobytes(), self.checksum)
             self._length = end
             self._pending.clear()
+        if self._changed:
+            places = np.fromiter(self._changed, np.int64)
+            rows = np.array(list(self._changed.values()), self._data.dtype)
+            self.pad(int(places.max()) + 1)
+            self._data[places] = rows
+            self.checksum = zlib.crc32(places.tobytes() + rows.tobytes(), self.checksum)
+            self._changed.clear()
         return self._data
 
     def _make_room(self, length: int) -> None:
@@ -72,41 +78,29 @@ class Lookup:
     """A hash table from pairs of 32-bit numbers to 32-bit numbers. Entries never change."""
 
     def __init__(self) -> None:
-        self._keys, self._values = _empty(1024)
+        self._table = empty_table(512)
         self._length = 0
-        self._pending: list[tuple[int, int, int]] = []
+        self._pending: list[int] = []
+        """Three numbers for each entry."""
         self.checksum = 0
-        """The checksum of all entries up to the last call of `arrays`."""
+        """The checksum of all entries up to the last access to `array`."""
 
     def enter(self, high: int, low: int, value: int) -> None:
         """Enter the value of the key ``(high, low)``, which must be new."""
-        self._pending.append((high, low, value))
+        self._pending += high, low, value
 
-    def arrays(self) -> tuple[UInt64s, Int32s]:
-        """Keys and values for `compiled.find`, with all entries so far."""
+    @property
+    def array(self) -> Int64s:
+        """The table for `hash_tables.find`, with all entries so far."""
         if self._pending:
-            self._length += len(self._pending)
-            if 2 * self._length > len(self._keys):
-                old = self._keys != EMPTY_KEY
-                old_keys = self._keys[old]
-                old_values = self._values[old]
-                self._keys, self._values = _empty(4 * len(self._keys), self._length)
-                put_all(self._keys, self._values, old_keys, old_values)
-            new = np.array(self._pending, np.uint64)
-            self.checksum = zlib.crc32(new.tobytes(), self.checksum)
-            keys = new[:, 0] << np.uint64(32) | new[:, 1]
-            values = new[:, 2].astype(np.int32)
-            put_all(self._keys, self._values, keys, values)
+            high, low, values = np.array(self._pending, np.int64).reshape(-1, 3).T
+            slots = np.stack((high << 32 | low, values), axis=1)  # see `hash_tables.pair_key`
+            self.checksum = zlib.crc32(slots.tobytes(), self.checksum)
+            self._length += len(slots)
+            self._table = with_room_for(self._table, self._length)
+            put_all(self._table, slots)
             self._pending.clear()
-        return self._keys, self._values
-
-
-def _empty(size: int, entries: int = 0) -> tuple[UInt64s, Int32s]:
-    """The arrays of an empty table of at least ``size`` slots, a power of two, which ``entries``
-    entries fill at most by half."""
-    while size < 2 * entries:
-        size *= 2
-    return np.full(size, EMPTY_KEY, np.uint64), np.empty(size, np.int32)
+        return self._table
 
 
 def numbers(width: int | None = None) -> GrowingArray[np.int32]:

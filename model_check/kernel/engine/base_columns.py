@@ -23,9 +23,12 @@ from model_check.kernel.engine.layout import BaseTables
 from model_check.kernel.engine.steps import Effect, Effects, Steps
 from model_check.kernel.engine.symmetry import mapped
 from model_check.kernel.engine.values import Number, Values
-from model_check.kernel.interning import Numbering
+from model_check.kernel.interning import Memo, Numbering
 from model_check.kernel.network import Addressed
 from spec.property_forms import NodeNumber
+
+type Inbox = tuple[Number, ...]
+"""The numbers of its messages."""
 
 
 class BaseColumns[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hashable, H: Hashable]:
@@ -49,7 +52,8 @@ class BaseColumns[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hashabl
         self._delivery = Lookup()
         self._inboxes = numbers(2)
         self._inbox_messages = numbers()
-        self._inbox_numbers: Numbering[tuple[int, ...]] = Numbering()
+        self._inbox_contents: list[Inbox] = []
+        self._inbox_numbers = Memo(self._add_inbox)
         self._outbox_inboxes = numbers(nodes)
         self._outbox_remaining = numbers(nodes)
         self._remaining_outboxes = numbers()
@@ -63,9 +67,14 @@ class BaseColumns[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hashabl
         coloured = nodes if values.group.is_large else 0
         self._local_colours = GrowingArray(coloured, np.int64)
         self._outbox_colours = GrowingArray(coloured, np.int64)
+        self._analysed: set[Number] = set()
+        self._renamed: set[Number] = set()
+        """The outboxes that have an entry in `outbox_inboxes`, and in a small group's images."""
+        self._word_images: Memo[Number, list[Number]] = Memo(lambda _: [UNKNOWN] * generators)
+        """By outbox: its images under the generators of a large group, as far as they are known."""
         self._most_choices = 1
         self._most_events = self._longest_inbox = self._most_losses = 0
-        self._inbox(())  # gets the number 0
+        self._inbox_numbers[()] = self._add_inbox(())  # the number 0
 
     @property
     def slack(self) -> int:
@@ -81,13 +90,13 @@ class BaseColumns[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hashabl
 
     def messages_of(self, inbox: Number) -> Iterator[M]:
         """The messages of an inbox."""
-        return (self._values.messages[message] for message in self._inbox_numbers[inbox])
+        return (self._values.messages[message] for message in self._inbox_contents[inbox])
 
     def part_of(
-        self, inbox: Number, choose: Callable[[tuple[int, ...]], tuple[int, ...]]
+        self, inbox: Number, local: Number, choose: Callable[[Number, Inbox], Inbox]
     ) -> Number:
-        """The inbox of the messages that ``choose`` selects from another."""
-        return self._inbox(choose(self._inbox_numbers[inbox]))
+        """The inbox of the messages that ``choose`` selects from another for a local state."""
+        return self._inbox_numbers[choose(local, self._inbox_contents[inbox])]
 
     def tables(self) -> BaseTables:
         """The current contents of the base tables, for compiled functions to read."""
@@ -104,13 +113,11 @@ class BaseColumns[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hashabl
             self._outbox_colours,
         ):
             column.pad(outboxes)
-        known: dict[str, Any] = {}
-        for attribute, column in vars(self).items():
-            name = attribute.removeprefix("_")
-            if isinstance(column, GrowingArray):
-                known[name] = column.array
-            elif isinstance(column, Lookup):
-                known[f"{name}_keys"], known[f"{name}_values"] = column.arrays()
+        known: dict[str, Any] = {
+            attribute.removeprefix("_"): column.array
+            for attribute, column in vars(self).items()
+            if isinstance(column, GrowingArray | Lookup)
+        }
         return BaseTables(
             **known,
             local_node=self._values.local_node.array,
@@ -148,15 +155,15 @@ class BaseColumns[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hashabl
                 self._list_environment_effects(high)
             case layout.BASE_MISS_SENT:
                 sent = self._send(self._values.outboxes[high], self._values.sent[low])
-                self._sent.enter(high, low, self._values.outboxes.number(sent))
+                self._sent.enter(high, low, self._outbox(sent))
             case layout.BASE_MISS_RESTARTED:
                 sender, restarted = divmod(low, node_pair(1, 0))
                 outbox = self._values.outboxes[high]
                 kept = self._network.restart(outbox, sender + 1, restarted + 1)
-                self._restarted.enter(high, low, self._values.outboxes.number(kept))
+                self._restarted.enter(high, low, self._outbox(kept))
             case layout.BASE_MISS_PRUNED:
-                kept = self._network.without(self._values.outboxes[high], self._inbox_numbers[low])
-                self._pruned.enter(high, low, self._values.outboxes.number(kept))
+                kept = self._network.without(self._values.outboxes[high], self._inbox_contents[low])
+                self._pruned.enter(high, low, self._outbox(kept))
             case layout.BASE_MISS_OUTBOX:
                 self.analyse_outbox(high)
             case _:
@@ -167,7 +174,7 @@ class BaseColumns[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hashabl
             case layout.BASE_MISS_LOCAL_IMAGES:
                 self._enter_images(high)
             case layout.BASE_MISS_OUTBOX_IMAGES:
-                self._outbox_images.put(high, self._values.outbox_images.by_generator(high))
+                self._enter_outbox_images(high)
             case layout.BASE_MISS_OUTBOX_COLOURS:
                 self._outbox_colours.put(high, self._values.outbox_colours(high))
             case layout.BASE_MISS_WORD:
@@ -191,11 +198,19 @@ class BaseColumns[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hashabl
             self._local_images.put(image, values.local_images.by_generator(image))
             self._local_colours.put(image, values.local_images.colours(image))
 
+    def _enter_outbox_images(self, outbox: Number) -> None:
+        """Store and analyse the images of all outboxes in an orbit of a small group."""
+        if outbox in self._renamed:
+            return
+        for image, images in self._values.outbox_orbit(outbox).items():
+            self._renamed.add(image)
+            self._outbox_images.put(image, images)
+            self.analyse_outbox(image)
+
     def _follow_word(self, outbox: Number, renaming: int) -> None:
         """Enter and analyse the images of an outbox under the generators of a renaming, in turn."""
         for generator in self._values.group.word(renaming):
-            self._outbox_images.pad(outbox + 1)
-            images = self._outbox_images.array[outbox].tolist()
+            images = self._word_images[outbox]
             if images[generator] == UNKNOWN:
                 images[generator] = self._values.rename_outbox(outbox, generator)
                 self._outbox_images.put(outbox, images)
@@ -210,7 +225,8 @@ class BaseColumns[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hashabl
                 keeps no order.
         """
         sent = self._network.send(outbox, messages)
-        if not self._network.keeps_order and sent != self._network.send(outbox, messages[::-1]):
+        has_no_order = len(messages) > 1 and not self._network.keeps_order
+        if has_no_order and sent != self._network.send(outbox, messages[::-1]):
             raise ContractError(
                 f"{type(self._network).__name__} says that it keeps no order, but the order of "
                 "sending matters"
@@ -244,45 +260,51 @@ class BaseColumns[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hashabl
         self._environment.put(local, (first, count))
         self._most_events = max(self._most_events, count)
 
-    def _inbox(self, messages: tuple[int, ...]) -> Number:
-        known = len(self._inbox_numbers)
-        number = self._inbox_numbers.number(messages)
-        if number == known:
-            self._longest_inbox = max(self._longest_inbox, len(messages))
-            self._inboxes.append((len(self._inbox_messages), len(messages)))
-            self._inbox_messages.extend(messages)
-        return number
+    def _add_inbox(self, messages: Inbox) -> Number:
+        self._longest_inbox = max(self._longest_inbox, len(messages))
+        self._inboxes.append((len(self._inbox_messages), len(messages)))
+        self._inbox_messages.extend(messages)
+        self._inbox_contents.append(messages)
+        return len(self._inbox_contents) - 1
+
+    def _outbox(self, contents: Hashable) -> Number:
+        """The number of an outbox. It is analysed at once, which saves a round of misses."""
+        outbox = self._values.outboxes.number(contents)
+        self.analyse_outbox(outbox)
+        return outbox
 
     def analyse_outbox(self, outbox: Number) -> None:
         """Enter the possible deliveries and losses of an outbox, and what remains after each."""
-        self._outbox_inboxes.pad(len(self._values.outboxes))
-        if self._outbox_inboxes.array[outbox, 0] != UNKNOWN:
+        if outbox in self._analysed:
             return
         contents = self._values.outboxes[outbox]
+        receivers = self._values.receivers
         nodes = range(self._node.count)
-        messages: list[list[int]] = [[] for _ in nodes]
+        messages: list[list[Number]] = [[] for _ in nodes]
         remaining: list[list[Number]] = [[] for _ in nodes]
         for deliver, rest in self._network.deliveries(contents):
-            is_kept = rest is contents or rest == contents
-            if self._network.keeps_delivered and not is_kept:
+            message = deliver.message
+            receiver = receivers[message] - 1
+            messages[receiver].append(message)
+            if rest is contents or rest == contents:
+                remaining[receiver].append(outbox)
+            elif self._network.keeps_delivered:
                 raise ContractError(
                     f"{type(self._network).__name__} says that it keeps what it delivers, but "
-                    f"{self._values.messages[deliver.message]} does not stay in flight"
+                    f"{self._values.messages[message]} does not stay in flight"
                 )
-            receiver = self._values.receivers[deliver.message]
-            messages[receiver - 1].append(deliver.message)
-            remaining[receiver - 1].append(
-                outbox if is_kept else self._values.outboxes.number(rest)
-            )
+            else:
+                remaining[receiver].append(self._values.outboxes.number(rest))
         starts = []
+        start = len(self._remaining_outboxes)
         for after_each in remaining:
-            starts.append(len(self._remaining_outboxes))
+            starts.append(start)
+            start += len(after_each)
             self._remaining_outboxes.extend(after_each)
-        first = len(self._loss_outboxes)
-        for _, rest in self._network.losses(contents):
-            self._loss_outboxes.append(self._values.outboxes.number(rest))
-        self._outbox_inboxes.put(outbox, [self._inbox(tuple(each)) for each in messages])
+        losses = [self._values.outboxes.number(rest) for _, rest in self._network.losses(contents)]
+        self._outbox_inboxes.put(outbox, [self._inbox_numbers[tuple(each)] for each in messages])
         self._outbox_remaining.put(outbox, starts)
-        losses = len(self._loss_outboxes) - first
-        self._outbox_losses.put(outbox, (first, losses))
-        self._most_losses = max(self._most_losses, losses)
+        self._outbox_losses.put(outbox, (len(self._loss_outboxes), len(losses)))
+        self._loss_outboxes.extend(losses)
+        self._most_losses = max(self._most_losses, len(losses))
+        self._analysed.add(outbox)

@@ -31,8 +31,8 @@ def shape_of(group: RenamingGroup) -> GroupShape:
     return GroupShape(group.origins.shape[1], len(group), group.is_large)
 
 
-def worker_buffers(group: GroupShape, workers: int, batch: int, room: int) -> Buffers:
-    """The buffers of one worker, for ``batch`` rows and ``room`` successors for each owner."""
+def worker_buffers(group: GroupShape, workers: int, portion: int, room: int) -> Buffers:
+    """The buffers of one worker, for ``portion`` rows and ``room`` successors for each owner."""
     width = group.nodes + 1
     return Buffers(
         rows=np.empty((workers, room, width), np.int32),
@@ -41,10 +41,10 @@ def worker_buffers(group: GroupShape, workers: int, batch: int, room: int) -> Bu
         stabilizers=np.empty((workers, room), np.int32),
         counts=np.zeros(workers, np.int64),
         misses=np.empty((MOST_MISSES, 3), np.int64),
-        deferred=np.empty(batch, np.int64),
+        deferred=np.empty(portion, np.int64),
         reached=np.zeros(2, np.int64),
         violation=np.array([NO_VIOLATION, NO_PARENT], np.int64),
-        ranks=np.full(batch, NO_VIOLATION, np.int32),
+        ranks=np.full(portion, NO_VIOLATION, np.int32),
         enabled=np.empty(((width - 1) ** 2, 4), np.int64),
         scratch=np.empty((2, width), np.int32),
         counts_before=np.empty(workers, np.int64),

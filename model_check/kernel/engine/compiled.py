@@ -1,8 +1,10 @@
 """The Numba decorators of the compiled search engine, and the integer helpers that its loops share.
 
 Every inner loop of this package is marked `compiled` or `inlined`, and so gets the same options: no
-GIL, no reference counts, and a cache on disk. All arithmetic is on 64-bit integers. Hash tables use
-open addressing with linear probing.
+GIL, no reference counts, and a cache on disk. All arithmetic is on 64-bit integers.
+
+The loops are also valid Python, with the same results. A small search is over long before Numba has
+compiled them, so until then the `INTERPRETER` runs them.
 """
 
 import atexit
@@ -10,11 +12,14 @@ import os
 import shutil
 import tempfile
 from collections.abc import Callable
+from dataclasses import dataclass
+from functools import wraps
 from typing import Any, Protocol, cast
 
 import numba
 import numpy as np
 import numpy.typing as npt
+from numba.extending import overload, register_jitable
 
 type Int32s = npt.NDArray[np.int32]
 type Int64s = npt.NDArray[np.int64]
@@ -31,15 +36,25 @@ UNKNOWN = cast(int, np.int64(-1))
 """Marks an entry of a table that has not been computed."""
 ZERO = cast(int, np.int64(0))
 ONE = np.uint64(1)
-EMPTY_KEY = np.uint64(0xFFFFFFFFFFFFFFFF)
-"""Marks a free slot of a hash table."""
 
 FUNCTIONS: list[Any] = []
 """The compiled functions that Python can call, as numba's dispatchers."""
 
 
-def compiled[Function: Callable[..., object]](function: Function) -> Function:
-    """Compile ``function`` on its first call, and cache the result on disk.
+@dataclass(slots=True)
+class Interpreter:
+    """Whether Python itself runs the `compiled` functions. That may change between two calls."""
+
+    is_used: bool = False
+    work: int = 0
+    """What it was given to do in this process: see `prepared.MOST_INTERPRETED`."""
+
+
+INTERPRETER = Interpreter()
+
+
+def compiled[**P, T](function: Callable[P, T]) -> Callable[P, T]:
+    """Compile ``function``, which only Python calls, on its first call. Cache the result on disk.
 
     Numba compiles anew when the file of ``function`` changes, but not when the file of a function
     that is inlined into it does. `model_check.kernel.engine.prepared` takes care of that.
@@ -47,21 +62,42 @@ def compiled[Function: Callable[..., object]](function: Function) -> Function:
     The function must not allocate, nor keep an array longer than its caller does. Then numba need
     not count references to arrays (``_nrt``), which would take more time than everything else.
     """
-    return _cached(function, **_OPTIONS)
+    dispatcher = _cached(function)
+
+    @wraps(function)
+    def call(*arguments: P.args, **named: P.kwargs) -> T:
+        return (function if INTERPRETER.is_used else dispatcher)(*arguments, **named)
+
+    return call
 
 
 def inlined[Function: Callable[..., object]](function: Function) -> Function:
     """Compile ``function`` into each of its callers, since passing all the tables is expensive.
 
-    Python must not call it. The code that would unpack the tables from Python's objects takes
-    longer to compile than most functions themselves, so it is left out.
+    If Python calls it, it is interpreted.
     """
-    return _njit(**_OPTIONS, forceinline=True, no_cpython_wrapper=True)(function)
+    return _jitable(**_OPTIONS, forceinline=True)(function)
 
 
-def compiled_and_inlined[Function: Callable[..., object]](function: Function) -> Function:
-    """Combine `compiled` and `inlined`, for a function that both Python and compiled code call."""
-    return _cached(function, **_OPTIONS, forceinline=True)
+def called[Function: Callable[..., object]](function: Function) -> Function:
+    """Like `inlined`, but for a long function that several places call: it is compiled once."""
+    return _jitable(**_OPTIONS)(function)
+
+
+def compiled_as(replacement: Callable[..., object]) -> _Decorator:
+    """Compile ``replacement`` in the place of a function that only suits the interpreter."""
+
+    def register[Function](function: Function, /) -> Function:
+        options = _OPTIONS | {"forceinline": True}
+        _overload(function, jit_options=options, strict=False)(lambda *_: replacement)
+        return function
+
+    return register
+
+
+def only_compiled[**P](function: Callable[P, None]) -> Callable[P, None]:
+    """Like `inlined`, for a function that only prefetches. The interpreter skips it."""
+    return compiled_as(function)(wraps(function)(lambda *_, **__: None))
 
 
 _OPTIONS = {"nogil": True, "_nrt": False, "no_cfunc_wrapper": True}
@@ -72,18 +108,20 @@ class _Decorator(Protocol):
 
 
 _njit = cast("Callable[..., _Decorator]", numba.njit)
+_jitable = cast("Callable[..., _Decorator]", register_jitable)
+_overload = cast("Callable[..., _Decorator]", overload)
 
 
-def _cached[Function: Callable[..., object]](function: Function, **options: bool) -> Function:
+def _cached[Function: Callable[..., object]](function: Function) -> Function:
     """Compile ``function`` with a cache beside its file or in the user's cache directory.
 
     If neither is writable, the cache only lasts for this process and its children.
     """
     try:
-        dispatcher = _njit(cache=True, **options)(function)
+        dispatcher = _njit(cache=True, **_OPTIONS)(function)
     except RuntimeError:  # no writable cache directory
         _use_temporary_cache()
-        dispatcher = _njit(cache=True, **options)(function)
+        dispatcher = _njit(cache=True, **_OPTIONS)(function)
     FUNCTIONS.append(dispatcher)
     return dispatcher
 
@@ -96,73 +134,31 @@ def _use_temporary_cache() -> None:
     setattr(numba.config, "CACHE_DIR", directory)  # noqa: B010 - numba does not declare it
 
 
-@inlined
+@compiled_as(lambda value: np.int64(value))
 def wide(value: int | np.integer[Any]) -> int:
-    """A number widened to 64 bits, so that functions are not compiled once for each width."""
-    return np.int64(value)  # type: ignore[return-value] # numba's int() would keep the width
+    """A number below 2**63 as a signed one of 64 bits, so that functions are not compiled once for
+    each width."""
+    return int(value)
 
 
-@inlined
+@compiled_as(lambda value: np.int64(value) & 0xFFFFFFFF)
 def natural(value: int | np.integer[Any]) -> int:
     """A 32-bit number that is not negative, in a form from which the compiler can tell that.
 
     Otherwise, each use as an index tests whether it counts from the end.
     """
-    return wide(value) & 0xFFFFFFFF
+    return int(value)
+
+
+@compiled_as(lambda value: np.uint64(value))
+def unsigned(value: int | np.integer[Any]) -> int:
+    """The lowest 64 bits of a number, without a sign."""
+    return int(value) & 0xFFFFFFFFFFFFFFFF
 
 
 @inlined
-def first_slot(key: Bits, mask: Bits) -> Bits:
-    """Where the search for a key begins in a hash table of ``mask + 1`` slots."""
-    return (
-        ((key ^ (key >> np.uint64(19))) * np.uint64(0x9E3779B97F4A7C15)) >> np.uint64(32)
-    ) & mask
-
-
-@compiled_and_inlined
-def mix(value: Bits) -> Bits:
-    """Mix the bits of a 64-bit number (the finalizer of MurmurHash3)."""
-    value ^= value >> np.uint64(33)
-    value *= np.uint64(0xFF51AFD7ED558CCD)
-    value ^= value >> np.uint64(33)
-    value *= np.uint64(0xC4CEB9FE1A85EC53)
-    value ^= value >> np.uint64(33)
-    return value
-
-
-@inlined
-def pair_key(high: int, low: int) -> Bits:
-    """Two 32-bit numbers as one key."""
-    return (np.uint64(high) << np.uint64(32)) | np.uint64(low)
-
-
-@inlined
-def find(keys: UInt64s, values: Int32s, high: int, low: int) -> int:
-    """The value of a key in a hash table, or `UNKNOWN`."""
-    key = pair_key(high, low)
-    mask = np.uint64(keys.shape[0] - 1)
-    slot = first_slot(key, mask)
-    while True:
-        if keys[slot] == key:
-            return wide(values[slot])
-        if keys[slot] == EMPTY_KEY:
-            return wide(UNKNOWN)
-        slot = (slot + np.uint64(1)) & mask
-
-
-@compiled
-def put(keys: UInt64s, values: Int32s, key: Bits, value: int) -> None:
-    """Enter a new key into a hash table that has room for it."""
-    mask = np.uint64(keys.shape[0] - 1)
-    slot = first_slot(key, mask)
-    while keys[slot] != EMPTY_KEY:
-        slot = (slot + np.uint64(1)) & mask
-    keys[slot] = key
-    values[slot] = value
-
-
-@compiled
-def put_all(keys: UInt64s, values: Int32s, new_keys: UInt64s, new_values: Int32s) -> None:
-    """Enter new keys into a hash table that has room for them."""
-    for position in range(new_keys.shape[0]):
-        put(keys, values, new_keys[position], wide(new_values[position]))
+def mix(value: int) -> int:
+    """Mix the bits of an `unsigned` number (the finalizer of MurmurHash3)."""
+    value = unsigned((value ^ value >> 33) * 0xFF51AFD7ED558CCD)
+    value = unsigned((value ^ value >> 33) * 0xC4CEB9FE1A85EC53)
+    return value ^ value >> 33

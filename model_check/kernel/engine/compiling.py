@@ -1,8 +1,8 @@
 """Compiles everything ahead of time. Runs in a process of its own, which
 `model_check.kernel.engine.prepared` starts.
 
-Numba compiles a function for the types of its arguments. So the functions are called: by a tiny
-exploration, and by growing tables that have room enough.
+Numba compiles a function for the types of its arguments. So the functions are called: most of them
+by a tiny exploration.
 """
 
 from collections.abc import Iterator
@@ -12,7 +12,7 @@ from typing import cast
 
 import numpy as np
 
-from model_check.kernel.engine.growing import SMALLEST, empty_tables, received_rows, with_room
+from model_check.kernel.engine.hash_tables import empty_table, slots_with
 from model_check.kernel.engine.prepared import directory, is_prepared, marker, source_stamp
 from model_check.kernel.engine.search import CompiledSearch, EngineOptions
 from model_check.kernel.engine.symmetry import RenamingGroup
@@ -43,8 +43,7 @@ def compile_everything() -> None:
     search = CompiledSearch(system, group, EngineOptions(workers=1), UNLIMITED, ignore)
     search.run()
     search.partitions[0].reindex()
-    grown = with_room(empty_tables(node.count, group), SMALLEST + 1)
-    received_rows(grown.received, np.zeros((1, 3), np.int64))
+    slots_with(empty_table(1), np.zeros((1, 2), np.int64))
     rows = search.partitions[0].rows(np.arange(1))
     search.tables.targets(rows).may_follow(rows, search.tables.kernel_tables().local)
 

@@ -8,18 +8,8 @@ Effects come from the *base tables*, which Python fills. If those lack an entry,
 a *base miss*, and is called again later. `layout` describes all tables.
 """
 
-from model_check.kernel.engine.compiled import (
-    UNKNOWN,
-    ZERO,
-    Int32s,
-    Int64s,
-    compiled_and_inlined,
-    find,
-    inlined,
-    pair_key,
-    put,
-    wide,
-)
+from model_check.kernel.engine.compiled import UNKNOWN, ZERO, Int32s, Int64s, inlined, wide
+from model_check.kernel.engine.hash_tables import find, put
 from model_check.kernel.engine.layout import (
     BASE_MISS_OUTBOX,
     BASE_MISS_RESTARTED,
@@ -38,28 +28,26 @@ from model_check.kernel.engine.layout import (
 _AFTER, _SENT, _FACT, _RANK, _RESTARTS, _REACHED, _IS_LIMITED, _IS_EAGER = range(8)
 
 
-@compiled_and_inlined
+@inlined
 def node_pair(sender: int, restarted: int) -> int:
     """The sender of an outbox and the node that restarts, as one number."""
     return (sender << 8) | restarted
 
 
-@compiled_and_inlined
+@inlined
 def component_of(base: BaseTables, derived: DerivedTables, local: int, outbox: int) -> int:
     """The number of a component, which is assigned if the component is new.
 
     `UNKNOWN` if the inboxes of its outbox are not yet known: every numbered component has them.
     """
-    keys = derived.component_keys
-    values = derived.component_values
-    known = find(keys, values, local, outbox)
+    known = find(derived.components, local, outbox)
     if known != UNKNOWN:
         return known
     if base.outbox_inboxes[outbox, 0] == UNKNOWN:
         return UNKNOWN
     component = derived.counts[COMPONENTS]
     derived.counts[COMPONENTS] = component + 1
-    put(keys, values, pair_key(local, outbox), component)
+    put(derived.components, local, outbox, component)
     derived.local[component] = local
     derived.outbox[component] = outbox
     derived.views[component] = base.local_view[local]
@@ -88,7 +76,7 @@ def component_after(
     after = wide(base.effects[effect, _AFTER])
     sent = wide(base.effects[effect, _SENT])
     if sent != 0:
-        extended = find(base.sent_keys, base.sent_values, outbox, sent)
+        extended = find(base.sent, outbox, sent)
         if extended == UNKNOWN:
             return UNKNOWN, record_miss(misses, missed, BASE_MISS_SENT, outbox, sent)
         outbox = extended
@@ -176,7 +164,7 @@ def derive_steps(
         if restarts:
             node = wide(base.local_node[derived.local[component]])
             pair = node_pair(node, node)
-            rest = find(base.restarted_keys, base.restarted_values, outbox, pair)
+            rest = find(base.restarted, outbox, pair)
             if rest == UNKNOWN:
                 missed = record_miss(misses, missed, BASE_MISS_RESTARTED, outbox, pair)
                 continue

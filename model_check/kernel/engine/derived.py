@@ -11,17 +11,7 @@ does not count. Missing entries of `DerivedTables` are requested again once the 
 filled. The functions write without checking for room: see `BaseColumns.slack`.
 """
 
-from model_check.kernel.engine.compiled import (
-    UNKNOWN,
-    ZERO,
-    Int64s,
-    compiled,
-    find,
-    inlined,
-    pair_key,
-    put,
-    wide,
-)
+from model_check.kernel.engine.compiled import UNKNOWN, ZERO, Int64s, compiled, inlined, wide
 from model_check.kernel.engine.component_steps import (
     add_entry,
     close_list,
@@ -31,7 +21,7 @@ from model_check.kernel.engine.component_steps import (
     record_miss,
 )
 from model_check.kernel.engine.derived_images import derive_colours, derive_images, derive_word
-from model_check.kernel.engine.kernels import find_received
+from model_check.kernel.engine.hash_tables import find, put
 from model_check.kernel.engine.layout import (
     BASE_MISS_DELIVERY,
     BASE_MISS_ENVIRONMENT,
@@ -82,7 +72,7 @@ def derive_received(
     transitions = ZERO
     for at in range(length):
         message = wide(base.inbox_messages[start + at])
-        choice = find(base.delivery_keys, base.delivery_values, local, message)
+        choice = find(base.delivery, local, message)
         if choice == UNKNOWN:
             missed = record_miss(misses, missed, BASE_MISS_DELIVERY, local, message)
             continue
@@ -102,8 +92,7 @@ def derive_received(
     if missed > missed_before:
         derived.counts[ENTRIES] = first  # discards the list
         return missed
-    slot = find_received(derived.received, component, inbox)
-    derived.received[slot, 0] = wide(pair_key(component, inbox))
+    slot = put(derived.received, component, inbox, first)
     close_list(derived, derived.received[slot], 1, first, transitions, reached)
     derived.counts[RECEIVED] += 1
     return missed
@@ -134,7 +123,7 @@ def derive_self_deliveries(
     reached = ZERO
     for at in range(length):
         message = wide(base.inbox_messages[start + at])
-        choice = find(base.delivery_keys, base.delivery_values, local, message)
+        choice = find(base.delivery, local, message)
         if choice == UNKNOWN:
             missed = record_miss(misses, missed, BASE_MISS_DELIVERY, local, message)
             continue
@@ -241,7 +230,7 @@ def derive_disconnected(
     local = wide(derived.local[component])
     outbox = wide(derived.outbox[component])
     pair = node_pair(wide(base.local_node[local]), restarted)
-    kept = find(base.restarted_keys, base.restarted_values, outbox, pair)
+    kept = find(base.restarted, outbox, pair)
     if kept == UNKNOWN:
         return record_miss(misses, missed, BASE_MISS_RESTARTED, outbox, pair)
     target = component_of(base, derived, local, kept)
@@ -266,13 +255,13 @@ def derive_pruned(
     """
     local = wide(derived.local[component])
     outbox = wide(derived.outbox[component])
-    kept = find(base.pruned_keys, base.pruned_values, outbox, dropped)
+    kept = find(base.pruned, outbox, dropped)
     if kept == UNKNOWN:
         return record_miss(misses, missed, BASE_MISS_PRUNED, outbox, dropped)
     target = component_of(base, derived, local, kept)
     if target == UNKNOWN:
         return record_miss(misses, missed, BASE_MISS_OUTBOX, kept, ZERO)
-    put(derived.pruned_keys, derived.pruned_values, pair_key(component, dropped), target)
+    put(derived.pruned, component, dropped, target)
     derived.counts[PRUNED] += 1
     return missed
 
@@ -305,8 +294,8 @@ def derive(
             or counts[REMAINING] + slack > derived.remaining_targets.shape[0]
             or counts[LEAST_RENAMINGS] + slack > derived.least_renamings.shape[0]
             or 2 * (counts[RECEIVED] + slack) > derived.received.shape[0]
-            or 2 * (counts[COMPONENTS] + slack) > derived.component_keys.shape[0]
-            or 2 * (counts[PRUNED] + slack) > derived.pruned_keys.shape[0]
+            or 2 * (counts[COMPONENTS] + slack) > derived.components.shape[0]
+            or 2 * (counts[PRUNED] + slack) > derived.pruned.shape[0]
         )
         if full or missed + 2 * slack > misses.shape[0]:
             return at, missed, deferrals

@@ -12,7 +12,7 @@ from itertools import islice
 
 from model_check.kernel.checkpoints import CheckpointDirectory, opened
 from model_check.kernel.contracts import ContractError
-from model_check.kernel.engine.prepared import prepare, source_stamp
+from model_check.kernel.engine.prepared import interpret_unless_prepared, source_stamp
 from model_check.kernel.engine.resuming import changed_system, saved_mark
 from model_check.kernel.engine.search import CompiledSearch, EngineOptions
 from model_check.kernel.engine.symmetry import RenamingGroup
@@ -64,7 +64,7 @@ def explore[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hashable, H: 
     budget, deadline = budget.begun()
     try:
         with _opened(options) as directory:
-            prepare(deadline)
+            interpret_unless_prepared()
             found = _explore(system, budget, options, on_progress, directory, start_workers)
             if found.verdict == "inconclusive" and (mark := saved_mark(directory)) is not None:
                 found.notes.append(f"the checkpoint has {sum(mark.stored):,} stored states")

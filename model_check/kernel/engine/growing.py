@@ -7,8 +7,8 @@ full, and rehashes the hash tables among them.
 
 import numpy as np
 
-from model_check.kernel.engine.compiled import EMPTY_KEY, UNKNOWN, Int32s, Int64s, compiled, put_all
-from model_check.kernel.engine.kernels import find_received
+from model_check.kernel.engine.compiled import UNKNOWN, Int32s
+from model_check.kernel.engine.hash_tables import empty_table, with_room_for
 from model_check.kernel.engine.layout import (
     COMPONENTS,
     ENTRIES,
@@ -33,8 +33,7 @@ def empty_tables(nodes: int, group: RenamingGroup) -> DerivedTables:
         counts=np.zeros(6, np.int64),
         local=unknown(),
         outbox=unknown(),
-        component_keys=np.full(2 * SMALLEST, EMPTY_KEY, np.uint64),
-        component_values=np.empty(2 * SMALLEST, np.int32),
+        components=empty_table(SMALLEST),
         inbox=unknown(nodes),
         internal=np.full((SMALLEST, 3), UNKNOWN, np.int64),
         views=unknown(),
@@ -43,13 +42,12 @@ def empty_tables(nodes: int, group: RenamingGroup) -> DerivedTables:
         disconnected=unknown(nodes),
         entries=unknown(4),
         entry_reached=np.zeros(SMALLEST, np.int64),
-        received=np.full((2 * SMALLEST, 4), UNKNOWN, np.int64),
+        received=empty_table(SMALLEST, 3),
         images=unknown(len(group.generators)),
         colours=np.full((SMALLEST, nodes if group.is_large else 0), UNKNOWN, np.int64),
         least_images=unknown(3),
         least_renamings=unknown(),
-        pruned_keys=np.full(2 * SMALLEST, EMPTY_KEY, np.uint64),
-        pruned_values=np.empty(2 * SMALLEST, np.int32),
+        pruned=empty_table(SMALLEST),
     )
 
 
@@ -70,6 +68,12 @@ _COUNTED = {
     "least_renamings": LEAST_RENAMINGS,
 }
 """By table: the position in `DerivedTables.counts` of the number of its rows."""
+APPEND_ONLY = frozenset(
+    ("local", "outbox", "inbox", "views", "entries", "entry_reached", "remaining_targets")
+)
+"""The tables whose rows are complete when they are added. Their unused rows are never read."""
+_HASHED = {"components": COMPONENTS, "received": RECEIVED, "pruned": PRUNED}
+"""The same for the hash tables."""
 
 
 def rows_used(tables: DerivedTables) -> dict[str, int]:
@@ -84,52 +88,12 @@ def with_room(tables: DerivedTables, room: int) -> DerivedTables:
         old = getattr(tables, name)
         used = int(tables.counts[counted])
         if used + room > len(old):
-            new = np.full((2 * (used + room), *old.shape[1:]), UNKNOWN, old.dtype)
+            shape = 2 * (used + room), *old.shape[1:]
+            # Zeros take neither time nor memory before they are written to.
+            is_final = name in APPEND_ONLY
+            new = np.zeros(shape, old.dtype) if is_final else np.full(shape, UNKNOWN, old.dtype)
             new[:used] = old[:used]
             grown[name] = new
-    # The hash tables, which are kept at most half full.
-    for name, counted in (("component", COMPONENTS), ("pruned", PRUNED)):
-        needed = 2 * (int(tables.counts[counted]) + room)
-        old_keys = getattr(tables, f"{name}_keys")
-        old_values = getattr(tables, f"{name}_values")
-        if needed > len(old_keys):
-            known = old_keys != EMPTY_KEY
-            keys = np.full(_size(needed), EMPTY_KEY)
-            values = np.empty(_size(needed), np.int32)
-            put_all(keys, values, old_keys[known], old_values[known])
-            grown |= {f"{name}_keys": keys, f"{name}_values": values}
-    needed = 2 * (int(tables.counts[RECEIVED]) + room)
-    if needed > len(tables.received):
-        received = np.full((_size(needed), 4), UNKNOWN, np.int64)
-        move_received(tables.received, received)
-        grown["received"] = received
+    for name, counted in _HASHED.items():
+        grown[name] = with_room_for(getattr(tables, name), int(tables.counts[counted]) + room)
     return tables._replace(**grown)
-
-
-def _size(needed: int) -> int:
-    """The size of a hash table that needs so many slots: a power of two, with some to spare."""
-    return 1 << (2 * needed - 1).bit_length()
-
-
-@compiled
-def move_received(old: Int64s, new: Int64s) -> None:
-    """Enter all rows of one `KernelTables.received` into another."""
-    for slot in range(old.shape[0]):
-        if old[slot, 0] != UNKNOWN:
-            key = old[slot, 0]
-            free = find_received(new, key >> 32, key & 0xFFFFFFFF)
-            for column in range(4):
-                new[free, column] = old[slot, column]
-
-
-def received_rows(received: Int64s, misses: Int64s) -> Int64s:
-    """The rows of `KernelTables.received` that answer these misses."""
-    slots = np.empty(len(misses), np.int64)
-    _find_slots(received, misses, slots)
-    return received[slots]
-
-
-@compiled
-def _find_slots(received: Int64s, misses: Int64s, slots: Int64s) -> None:
-    for at in range(misses.shape[0]):
-        slots[at] = find_received(received, misses[at, 1], misses[at, 2])

@@ -23,6 +23,7 @@ from model_check.kernel.engine.compiled import (
     compiled,
     inlined,
     natural,
+    only_compiled,
 )
 from model_check.kernel.engine.intrinsics import equal_bytes, lowest_bit, prefetch
 from model_check.kernel.engine.layout import Buffers
@@ -32,6 +33,8 @@ from model_check.kernel.engine.rows import hash_row
 BUCKET_BYTES = np.uint64(64)
 SLOTS = np.uint64(12)
 AHEAD = 32
+_PLACE_BYTES = np.uint64(4)
+_BYTE = np.uint64(0xFF)
 
 
 class HashIndex(NamedTuple):
@@ -45,7 +48,7 @@ class HashIndex(NamedTuple):
 def _bucket_of(index: HashIndex, hashed: Bits) -> Bits:
     """The bucket at which the search for a row begins, from the upper half of its hash."""
     buckets = np.uint64(index.tags.shape[0]) // BUCKET_BYTES
-    return (((hashed >> np.uint64(32)) * buckets) >> np.uint64(32)) * BUCKET_BYTES
+    return ((hashed >> 32) * buckets >> 32) * BUCKET_BYTES
 
 
 @inlined
@@ -58,7 +61,7 @@ def _next(index: HashIndex, bucket: Bits) -> Bits:
 def _tag_of(hashed: Bits) -> Bits:
     """The one-byte tag of a hash. It avoids the lowest bits, which may be equal for all rows of a
     partition."""
-    return (hashed >> np.uint64(24)) & np.uint64(0xFF)
+    return (hashed >> 24) & _BYTE
 
 
 @inlined
@@ -75,7 +78,7 @@ def _matches(index: HashIndex, bucket: Bits, hashed: Bits) -> Bits:
 @inlined
 def _position(bucket: Bits, slot: Bits) -> Bits:
     """The position of a slot in `HashIndex.places`: the slots are at the end of their bucket."""
-    return (bucket + BUCKET_BYTES) // np.uint64(4) - SLOTS + slot
+    return (bucket + BUCKET_BYTES) // _PLACE_BYTES - SLOTS + slot
 
 
 @inlined
@@ -101,9 +104,11 @@ def _search(rows: PackedRows, index: HashIndex, row: Int32s, hashed: Bits) -> tu
         bucket = _next(index, bucket)
 
 
-@inlined
-def _prefetch_further(rows: PackedRows, index: HashIndex, hashed: Bits) -> None:
-    """Prefetch what `_search` reads after the first bucket: a row, or the next bucket."""
+@only_compiled
+def _prefetch(rows: PackedRows, index: HashIndex, later: Bits, hashed: Bits) -> None:
+    """Prefetch the first bucket for the hash ``later``. For ``hashed``, prefetch what `_search`
+    reads after that: a row, or the next bucket."""
+    prefetch(index.tags, _bucket_of(index, later))
     bucket = _bucket_of(index, hashed)
     # Without branches, which could not be predicted: a useless prefetch costs less.
     matches = _matches(index, bucket, hashed)
@@ -136,8 +141,7 @@ def insert(
     states = 0
     for at in range(natural(start), natural(end)):
         if at + AHEAD < end:
-            prefetch(index.tags, _bucket_of(index, hashes[at + AHEAD]))
-            _prefetch_further(rows, index, hashes[at + AHEAD // 2])
+            _prefetch(rows, index, hashes[at + AHEAD], hashes[at + AHEAD // 2])
         is_known, bucket = _search(rows, index, found[at], hashes[at])
         if not is_known:
             if stored >= limit:
@@ -148,7 +152,7 @@ def insert(
             stored += 1
             # With symmetry, a row stands for all its distinct renamings. The stabilizer is the
             # number of renamings that leave it unchanged.
-            stabilizer = buffers.stabilizers[owner, at]
+            stabilizer = natural(buffers.stabilizers[owner, at])
             states += renamings if stabilizer == 1 else renamings // stabilizer
     return end, stored, states
 

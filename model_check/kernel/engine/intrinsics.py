@@ -2,24 +2,26 @@
 for.
 
 They prefetch a cache line, compare 16 bytes at once, and find the lowest set bit; `insertion`
-probes its buckets with them. Each is written in LLVM's IR, and so works on every processor.
+probes its buckets with them. Each is written in LLVM's IR, and so works on every processor, and in
+Python for the interpreter.
 """
 
 from collections.abc import Callable
-from typing import Any, cast
+from typing import Any
 
+import numpy as np
 import numpy.typing as npt
 from llvmlite import ir  # type: ignore[import-untyped]
 from numba.core import cgutils, types
 from numba.extending import intrinsic
 
-from model_check.kernel.engine.compiled import Bits, UInt8s
+from model_check.kernel.engine.compiled import Bits, UInt8s, compiled_as, only_compiled
 
 _BYTE = ir.IntType(8)
 _INT = ir.IntType(32)
 _LONG = ir.IntType(64)
 _LANES = 16
-_intrinsic: Any = intrinsic
+_intrinsic: Callable[[Callable[..., Any]], Callable[..., Any]] = intrinsic
 _declare: Any = cgutils.get_or_insert_function
 
 
@@ -29,6 +31,7 @@ def _address(context: Any, builder: Any, signature: Any, arguments: Any, pointee
     return builder.bitcast(builder.gep(array.data, [arguments[1]]), pointee.as_pointer())
 
 
+@_intrinsic
 def _prefetch(_typing: Any, array: Any, _at: Any) -> Any:
     def generate(context: Any, builder: Any, signature: Any, arguments: Any) -> None:
         address = _address(context, builder, signature, arguments, _BYTE)
@@ -40,6 +43,7 @@ def _prefetch(_typing: Any, array: Any, _at: Any) -> Any:
     return types.void(array, types.uint64), generate
 
 
+@_intrinsic
 def _equal_bytes(_typing: Any, array: Any, _at: Any, _byte: Any) -> Any:
     def generate(context: Any, builder: Any, signature: Any, arguments: Any) -> Any:
         vector = ir.VectorType(_BYTE, _LANES)
@@ -53,6 +57,7 @@ def _equal_bytes(_typing: Any, array: Any, _at: Any, _byte: Any) -> Any:
     return types.uint64(array, types.uint64, types.uint64), generate
 
 
+@_intrinsic
 def _lowest_bit(_typing: Any, _bits: Any) -> Any:
     def generate(_context: Any, builder: Any, _signature: Any, arguments: Any) -> Any:
         return builder.cttz(arguments[0], ir.IntType(1)(0))
@@ -60,9 +65,25 @@ def _lowest_bit(_typing: Any, _bits: Any) -> Any:
     return types.uint64(types.uint64), generate
 
 
-prefetch = cast("Callable[[npt.NDArray[Any], Bits], None]", _intrinsic(_prefetch))
-"""Begin to load an item of a flat array into the cache, without waiting for it."""
-equal_bytes = cast("Callable[[UInt8s, Bits, Bits], Bits]", _intrinsic(_equal_bytes))
-"""For the 16 bytes from a position on: a bit for each that equals the given one."""
-lowest_bit = cast("Callable[[Bits], Bits]", _intrinsic(_lowest_bit))
-"""The position of the lowest bit that is set."""
+@only_compiled
+def prefetch(array: npt.NDArray[Any], at: Bits | int) -> None:
+    """Begin to load an item of a flat array into the cache, without waiting for it."""
+    _prefetch(array, at)
+
+
+@compiled_as(lambda array, at, byte: _equal_bytes(array, at, byte))
+def equal_bytes(array: UInt8s, at: Bits, byte: Bits) -> Bits:
+    """For the 16 bytes from a position on: a bit for each that equals the given one."""
+    lanes = array.data[at : at + _LANES].tobytes()
+    bits = 0
+    lane = -1
+    while (lane := lanes.find(byte, lane + 1)) >= 0:
+        bits |= 1 << lane
+    return np.uint64(bits)
+
+
+@compiled_as(lambda bits: _lowest_bit(bits))
+def lowest_bit(bits: Bits) -> Bits:
+    """The position of the lowest bit that is set; 64 if none is."""
+    value = int(bits) | 1 << 64
+    return np.uint64((value & -value).bit_length() - 1)

@@ -12,23 +12,20 @@ its messages in flight, and then the memory of the properties. An *entry* is one
 component. A miss is a kind and a key of two numbers, ``high`` and ``low``. `layout` has all tables.
 """
 
-import numpy as np
-
 from model_check.kernel.engine.compiled import (
-    ONE,
     UNKNOWN,
     ZERO,
     Int32s,
     Int64s,
     compiled,
-    find,
-    first_slot,
     inlined,
     natural,
-    pair_key,
+    only_compiled,
+    unsigned,
     wide,
 )
 from model_check.kernel.engine.component_steps import record_miss
+from model_check.kernel.engine.hash_tables import find, first_slot, pair_key, slot_of
 from model_check.kernel.engine.intrinsics import prefetch
 from model_check.kernel.engine.layout import (
     EAGER,
@@ -50,28 +47,16 @@ from model_check.kernel.engine.layout import (
 from model_check.kernel.engine.rows import canonical, hash_row, is_same
 
 
-@inlined
-def find_received(received: Int64s, component: int, inbox: int) -> int:
-    """The slot of a component and an inbox in `KernelTables.received`, or an empty slot."""
-    key = pair_key(component, inbox)
-    mask = np.uint64(received.shape[0] - 1)
-    slot = first_slot(key, mask)
-    while received[slot, 0] != UNKNOWN and received[slot, 0] != wide(key):
-        slot = (slot + np.uint64(1)) & mask
-    return natural(slot)
-
-
-@inlined
+@only_compiled
 def prefetch_lists(tables: KernelTables, row: Int32s) -> None:
     """Prefetch what `gather` reads for ``row``: `KernelTables.received` outgrows the cache."""
-    mask = np.uint64(tables.received.shape[0] - 1)
     for sender in range(row.shape[0] - 1):
-        prefetch(tables.internal[natural(row[sender])], np.uint64(0))
+        prefetch(tables.internal[natural(row[sender])], 0)
         inboxes = tables.inbox[natural(row[sender])]
         for node in range(row.shape[0] - 1):
             if node != sender:
-                slot = first_slot(pair_key(row[node], inboxes[node]), mask)
-                prefetch(tables.received[slot], np.uint64(0))
+                slot = first_slot(tables.received, pair_key(row[node], inboxes[node]))
+                prefetch(tables.received[slot], 0)
 
 
 @inlined
@@ -90,37 +75,36 @@ def gather(
     entries = 0
     transitions = 0
     before = missed
-    reached = buffers.reached[0]
+    reached = wide(buffers.reached[0])
     for node in range(nodes):
         component = natural(row[node])
         for sender in range(-1, nodes):
             # Messages of a node to itself are in `internal`. So each of n nodes has at most n
-            # lists: n * n is the room in `buffers.enabled`, and what `expand` keeps in
-            # `buffers.misses`.
+            # lists: n * n is the room in `buffers.enabled`.
             if sender == node:
                 continue
             if sender < 0:
                 # A list is its first entry, its size, and a bit for each milestone that it reaches.
                 # The size has the entries in its upper 32 bits, and the transitions below.
-                first = tables.internal[component, 0]
-                size = tables.internal[component, 1]
-                bits = tables.internal[component, 2]
+                first = wide(tables.internal[component, 0])
+                size = wide(tables.internal[component, 1])
+                bits = wide(tables.internal[component, 2])
                 kind = MISS_INTERNAL
                 key = 0
             else:
                 inbox = wide(tables.inbox[natural(row[sender]), node])
                 if inbox == 0:
                     continue
-                slot = find_received(tables.received, component, inbox)
-                first = tables.received[slot, 1]
-                size = tables.received[slot, 2]
-                bits = tables.received[slot, 3]
+                slot = slot_of(tables.received, pair_key(component, inbox))
+                first = wide(tables.received[slot, 1])
+                size = wide(tables.received[slot, 2])
+                bits = wide(tables.received[slot, 3])
                 kind = MISS_RECEIVED
                 key = inbox
             if first == UNKNOWN:
                 missed = record_miss(misses, missed, kind, component, key)
                 continue
-            prefetch(tables.entries[natural(first)], np.uint64(0))
+            prefetch(tables.entries[natural(first)], 0)
             enabled[count, 0] = first
             enabled[count, 1] = first + (size >> 32)
             enabled[count, 2] = node
@@ -147,11 +131,11 @@ def prune_link(
     inbox = wide(tables.inbox[component, receiver])
     if inbox != 0:
         local = wide(tables.local[natural(row[receiver])])
-        dropped = find(tables.dropped_keys, tables.dropped_values, inbox, local)
+        dropped = find(tables.dropped, inbox, local)
         if dropped == UNKNOWN:
             return MISS_DROPPED, inbox, local
         if dropped != 0:
-            pruned = find(tables.pruned_keys, tables.pruned_values, component, dropped)
+            pruned = find(tables.pruned, component, dropped)
             if pruned == UNKNOWN:
                 return MISS_PRUNED, component, dropped
             row[sender] = pruned
@@ -163,16 +147,16 @@ def prune(tables: KernelTables, row: Int32s, node: int, after: Int32s) -> tuple[
     """Drop messages from ``after``, to which a step of ``node`` leads from ``row``.
 
     `model_check.kernel.forgetting` says which. ``row`` has none to drop. So there can only be some
-    to ``node``, if its state changed, and from it, if it sent any.
+    to ``node``, if its state changed, and to the nodes that it sent any to.
 
     Returns zeros, or a miss: its kind and its key.
     """
-    own = after[node]
-    moved = tables.local[own] != tables.local[row[node]]
-    sent = tables.outbox[own] != tables.outbox[row[node]]
+    before = natural(row[node])
+    own = natural(after[node])
+    moved = tables.local[own] != tables.local[before]
     for other in range(row.shape[0] - 1):
         kind, high, low = prune_link(tables, after, other, node) if moved else (ZERO, ZERO, ZERO)
-        if sent and kind == 0:
+        if kind == 0 and tables.inbox[own, other] != tables.inbox[before, other]:
             kind, high, low = prune_link(tables, after, node, other)
         if kind != 0:
             return kind, high, low
@@ -220,7 +204,7 @@ def successor(
     after[node] = target
     # A fact is what the properties must remember of the step.
     if fact != 0:
-        memory = find(tables.memory_keys, tables.memory_values, row[nodes], fact)
+        memory = find(tables.memory_after, row[nodes], fact)
         if memory == UNKNOWN:
             return UNKNOWN, MISS_MEMORY, wide(row[nodes]), wide(fact)
         after[nodes] = memory
@@ -233,7 +217,7 @@ def successor(
         for other in range(nodes):
             if other != node:
                 other_view = wide(tables.views[natural(row[other])])
-                pair_rank = find(tables.pair_keys, tables.pair_values, view, other_view)
+                pair_rank = find(tables.pair_rank, view, other_view)
                 if pair_rank == UNKNOWN:
                     return UNKNOWN, MISS_PAIR, view, other_view
                 rank = min(rank, wide(pair_rank))
@@ -262,16 +246,18 @@ def emit(
         stabilizer, kind, key = canonical(tables, buffers.labelling, after, least)
         if stabilizer == 0:
             return kind, key
-        for position in range(after.shape[0]):
-            after[position] = least[position]
+        after = least
     hashed = hash_row(after)
-    owners = np.uint64(buffers.counts.shape[0])
+    owners = buffers.counts.shape[0]
     # A mask gives the same as a division for a power of two, and is faster.
-    owner = natural(hashed % owners if owners & (owners - ONE) else hashed & (owners - ONE))
+    if owners & (owners - 1):
+        owner = natural(hashed % unsigned(owners))
+    else:
+        owner = natural(hashed & unsigned(owners - 1))
     place = natural(buffers.counts[owner])
     for position in range(after.shape[0]):
         buffers.rows[owner, place, position] = after[position]
-    buffers.parents[owner, place] = np.uint32(parent)
+    buffers.parents[owner, place] = parent
     buffers.hashes[owner, place] = hashed
     buffers.stabilizers[owner, place] = stabilizer
     buffers.counts[owner] = place + 1
@@ -348,6 +334,8 @@ def emit_successors(
         node = natural(enabled[at, 2])
         sender = wide(enabled[at, 3])
         for entry in range(natural(enabled[at, 0]), natural(enabled[at, 1])):
+            if eager and tables.entries[entry, 3] & EAGER:
+                continue  # `eager_successor` has found that it changes nothing
             rank, kind, high, low = successor(
                 tables, keeps_delivered, prunes, row, entry, node, sender, after
             )
@@ -386,7 +374,8 @@ def expand(
     """
     owners = buffers.counts.shape[0]
     room = buffers.parents.shape[1]
-    most_misses = buffers.misses.shape[0]
+    # Stop early enough that no miss is lost: which would depend on the rows before it.
+    most_misses = buffers.misses.shape[0] // 2
     counts_before = buffers.counts_before
     deferred = ZERO
     missed = ZERO
@@ -395,7 +384,7 @@ def expand(
         row = rows[taken]
         if taken + 2 < batch.shape[0]:
             prefetch_lists(tables, rows[taken + 2])
-        if missed + buffers.enabled.shape[0] > most_misses:
+        if max(missed, buffers.labelling.missed[0]) > most_misses:
             return taken, deferred, missed, transitions
         count, entries, row_transitions, missed = gather(tables, buffers, row, missed)
         if count == UNKNOWN:

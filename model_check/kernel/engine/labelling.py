@@ -17,9 +17,16 @@ misses. So these functions record a miss and continue, to find more in one pass;
 only if `LabellingBuffers.missed` has not changed.
 """
 
-import numpy as np
-
-from model_check.kernel.engine.compiled import UNKNOWN, ZERO, Int32s, compiled, inlined, mix, wide
+from model_check.kernel.engine.compiled import (
+    UNKNOWN,
+    ZERO,
+    Int32s,
+    called,
+    inlined,
+    mix,
+    unsigned,
+    wide,
+)
 from model_check.kernel.engine.layout import (
     MISS_COLOURS,
     MISS_MEMORY_IMAGES,
@@ -77,10 +84,10 @@ def _colour(tables: LabellingTables, work: LabellingBuffers, row: Int32s) -> Non
     if tables.memory_colours[row[nodes], 0] == UNKNOWN:
         _miss(work, MISS_MEMORY_IMAGES, wide(row[nodes]), ZERO)
     for node in range(nodes):
-        total = np.uint64(tables.memory_colours[row[nodes], node])
+        total = unsigned(tables.memory_colours[row[nodes], node])
         for other in range(nodes):
-            total += mix(np.uint64(tables.colours[row[other], node]))
-        work.colours[node] = wide(total)
+            total = unsigned(total + mix(unsigned(tables.colours[row[other], node])))
+        work.colours[node] = wide(total >> 1)
 
 
 @inlined
@@ -150,7 +157,7 @@ def _find_candidates(tables: LabellingTables, work: LabellingBuffers, row: Int32
     return count
 
 
-@compiled
+@called
 def label(tables: LabellingTables, work: LabellingBuffers, row: Int32s, least: Int32s) -> int:
     """Write the canonical representative of the orbit of ``row`` to ``least``.
 

@@ -8,9 +8,8 @@ Invariants of all tables:
 
 - Numbers are assigned from 0 and never change. An entry, once entered, never changes either. So a
   table may be copied to a larger array at any time between two phases, and stored rows stay valid.
-- `UNKNOWN` (-1) marks an entry that has not been computed; ``EMPTY_KEY`` marks a free slot of a
-  hash table. Hash tables use open addressing with linear probing, are at most half full, and have a
-  power of two of slots.
+- `UNKNOWN` (-1) marks an entry that has not been computed. `hash_tables` has the form of those
+  tables that are indexed by two numbers.
 - The number 0 stands for nothing: no fact, no messages sent, an inbox without messages. These are
   numbered first.
 - A *range* is a start and a length in another table.
@@ -145,25 +144,17 @@ class KernelTables(NamedTuple):
     """A hash table of four columns: component and inbox as one key, then the list of deliveries of
     the inbox to the component. The sender is always another node: a step replaces the components of
     receiver and sender, which must be two."""
-    dropped_keys: UInt64s
-    """Inbox, and the local state of its receiver."""
-    dropped_values: Int32s
-    """The messages that are dropped there, as an inbox. This table is far smaller than one by
-    component would be, and most of its values are 0."""
-    pruned_keys: UInt64s
-    """Component, and one of the `dropped_values`."""
-    pruned_values: Int32s
-    """The component without these messages."""
-    memory_keys: UInt64s
-    """Memory and fact."""
-    memory_values: Int32s
-    """The memory with the fact added."""
+    dropped: Int64s
+    """A hash table, by inbox and the local state of its receiver: the messages that are dropped
+    there, as an inbox. It is far smaller than one by component would be."""
+    pruned: Int64s
+    """A hash table, by component and a value of `dropped`: the component without these messages."""
+    memory_after: Int64s
+    """A hash table, by memory and fact: the memory with the fact added."""
     memory_rank: Int32s
     """By memory: the rank of the violation that it shows, or `OVER_LIMIT`."""
-    pair_keys: UInt64s
-    """The views of two nodes."""
-    pair_values: Int32s
-    """The rank of the violation by the two together."""
+    pair_rank: Int64s
+    """A hash table, by the views of two nodes: the rank of the violation by the two together."""
     symmetry: LabellingTables
     is_labelled: bool
     """Whether the group is large. Then there are colours; otherwise, there are `least_images`."""
@@ -233,10 +224,8 @@ class BaseTables(NamedTuple):
     choices: Int32s
     """By choice, which stands for all outcomes of an event: the range of `choice_effects`."""
     choice_effects: Int32s
-    delivery_keys: UInt64s
-    """Local state and message."""
-    delivery_values: Int32s
-    """The choice that the delivery gives."""
+    delivery: Int64s
+    """A hash table, by local state and message: the choice that the delivery gives."""
     inboxes: Int32s
     """By inbox: the range of `inbox_messages`."""
     inbox_messages: Int32s
@@ -251,18 +240,14 @@ class BaseTables(NamedTuple):
     """By outbox: the range of `loss_outboxes`."""
     loss_outboxes: Int32s
     """The rest of an outbox after a loss."""
-    sent_keys: UInt64s
-    """Outbox, and what its node sends."""
-    sent_values: Int32s
-    """The outbox after sending."""
-    restarted_keys: UInt64s
-    """Outbox, and the `node_pair` of its node and the one that restarts."""
-    restarted_values: Int32s
-    """The outbox after the restart."""
-    pruned_keys: UInt64s
-    """Outbox, and one of `KernelTables.dropped_values`."""
-    pruned_values: Int32s
-    """The outbox without these messages."""
+    sent: Int64s
+    """A hash table, by outbox and what its node sends: the outbox after sending."""
+    restarted: Int64s
+    """A hash table, by outbox and the `node_pair` of its node and the one that restarts: the outbox
+    after the restart."""
+    pruned: Int64s
+    """A hash table, by outbox and a value of `KernelTables.dropped`: the outbox without these
+    messages."""
     local_images: Int32s
     """By local state and generator."""
     outbox_images: Int32s
@@ -281,10 +266,8 @@ class DerivedTables(NamedTuple):
     """The number of rows in use, by `COMPONENTS` and so on."""
     local: Int32s
     outbox: Int32s
-    component_keys: UInt64s
-    """Local state and outbox."""
-    component_values: Int32s
-    """The component."""
+    components: Int64s
+    """A hash table, by local state and outbox: the component."""
     inbox: Int32s
     internal: Int64s
     views: Int32s
@@ -298,5 +281,4 @@ class DerivedTables(NamedTuple):
     colours: Int64s
     least_images: Int32s
     least_renamings: Int32s
-    pruned_keys: UInt64s
-    pruned_values: Int32s
+    pruned: Int64s

@@ -22,7 +22,7 @@ class SearchPosition:
     levels: list[int] = field(default_factory=list)
     """The `first` of all earlier levels, one after the other."""
     done: int = 0
-    """The offset of the next batch among each partition's chosen states of the current level."""
+    """The number of batches of the current level that are complete."""
     expanded: int = 0
     transitions: int = 0
     skipped: int = 0

@@ -4,6 +4,8 @@ Compiling takes half a minute, during which a process does not react to signals.
 does it (`model_check.kernel.engine.compiling`), which can be killed, and leaves the result on disk.
 It also leaves a marker there, whose name depends on the sources and the machine. While the marker
 for the current ones exists, there is nothing to do.
+
+A search does not wait for that at its start. It is interpreted, until it has turned out to be long.
 """
 
 import hashlib
@@ -15,7 +17,7 @@ from pathlib import Path
 
 import numba
 
-from model_check.kernel.engine.compiled import FUNCTIONS
+from model_check.kernel.engine.compiled import FUNCTIONS, INTERPRETER
 from model_check.kernel.explore import COMPILING
 from model_check.support.deadline import Deadline
 
@@ -28,6 +30,22 @@ main()
 """Gets this process's ``sys.path``, so that it imports the same modules from any directory."""
 _POLL_INTERVAL = 0.05
 """Seconds between two checks of the deadline."""
+MOST_INTERPRETED = 250_000
+"""The work that a process interprets before it has the functions compiled: the rows that it
+expands, times their pairs of nodes. This much takes a few seconds."""
+
+
+def interpret_unless_prepared() -> None:
+    """Use the interpreter if nothing is compiled yet."""
+    INTERPRETER.is_used = not is_prepared()
+
+
+def prepare_if_worthwhile(rows: int, nodes: int, deadline: Deadline) -> None:
+    """`prepare`, if expanding so many more rows is too much for the interpreter."""
+    if INTERPRETER.is_used:
+        INTERPRETER.work += rows * nodes**2
+        if INTERPRETER.work > MOST_INTERPRETED:
+            prepare(deadline)
 
 
 def prepare(deadline: Deadline) -> None:
@@ -38,8 +56,12 @@ def prepare(deadline: Deadline) -> None:
     Raises:
         OutOfTime: at the deadline. Functions that were compiled by then remain on disk.
     """
-    if is_prepared():
-        return
+    if not is_prepared():
+        _compile_in_child(deadline)
+    INTERPRETER.is_used = False
+
+
+def _compile_in_child(deadline: Deadline) -> None:
     with deadline.phase(COMPILING):
         child = subprocess.Popen(  # noqa: S603 - the interpreter that runs this
             [sys.executable, "-c", _CHILD, *sys.path],

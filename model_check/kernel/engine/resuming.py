@@ -9,7 +9,7 @@ them in again. After each round, a checksum of all the system's answers must be 
 search is not resumed on a system that would have led it elsewhere, whatever file the change is in.
 A round is 64-bit numbers: the number of misses, the checksum, and the misses.
 
-**The position** is *marked* after each batch, when no row is deferred and all buffers are empty.
+**The position** is *marked* between batches, whenever no row is deferred and all buffers are empty.
 That copies a few counters. Since rows and journal only grow, the last mark can be saved at any
 later time, even after an interrupt in the middle of a batch. A resumed search takes the same
 batches in the same order, so even reduced figures and counterexamples are the same.
@@ -109,15 +109,18 @@ class Checkpointer[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hashab
         self._tables = tables
         self._partitions = partitions
         self._journal = bytearray()
+        self._rounds = 0
+        """`Tables.rounds` at the last round of the journal."""
         self._mark: SearchMark | None = None
         self._saved_at = time.monotonic()
 
     def record(self, misses: Int64s) -> None:
-        """Add a round of misses, which were just filled in, to the journal.
+        """Add a round of misses, which were just passed to `Tables.derive`, to the journal.
 
         The first round must be empty, so that no miss is ever filled into tables that differ.
         """
-        if len(misses) or not self._journal:
+        if self._tables.rounds != self._rounds or not self._journal:
+            self._rounds = self._tables.rounds
             packed = packed_misses(misses)
             header = len(packed), self._tables.checksum()
             self._journal += np.concatenate((header, packed)).astype("<i8").tobytes()
@@ -172,6 +175,7 @@ class Checkpointer[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hashab
         if not self._replays(np.frombuffer(journal, "<i8")):
             raise changed_system(path)
         self._journal = bytearray(journal)
+        self._rounds = self._tables.rounds
         for owner, partition in enumerate(self._partitions):
             name = STATES.format(owner)
             partition.widen(self._tables.widths)
@@ -186,7 +190,8 @@ class Checkpointer[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hashab
         """Fill in the misses of a journal. Returns whether the answers were the same."""
         while len(journal):
             count, checksum = journal[:2].tolist()
-            self._tables.fill(unpacked_misses(journal[2 : 2 + count]))
+            self._tables.answer()
+            self._tables.derive(unpacked_misses(journal[2 : 2 + count]))
             if self._tables.checksum() != checksum:
                 return False
             journal = journal[2 + count :]

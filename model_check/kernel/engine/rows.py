@@ -8,16 +8,13 @@ into an *image* of it, and all images form its *orbit*. Only one row of each orb
 A *miss* says that a table lacks an entry. Python fills it in, and the row is tried again.
 """
 
-import numpy as np
-
 from model_check.kernel.engine.compiled import (
     UNKNOWN,
-    Bits,
     Int32s,
-    compiled_and_inlined,
     inlined,
     mix,
     natural,
+    unsigned,
     wide,
 )
 from model_check.kernel.engine.labelling import label
@@ -29,14 +26,13 @@ from model_check.kernel.engine.layout import (
 )
 
 
-@compiled_and_inlined
-def hash_row(row: Int32s) -> Bits:
-    """The hash of a row. It only says where to look: rows are always compared in full."""
-    total = np.uint64(0)
+@inlined
+def hash_row(row: Int32s) -> int:
+    """The `unsigned` hash of a row. It only says where to look: rows are compared in full."""
+    total = unsigned(0)
     for position in range(row.shape[0]):
-        part = np.uint64(row[position]) * np.uint64(0x9E3779B97F4A7C15)
-        total += mix(part + np.uint64(position + 1))
-    return total ^ (total >> np.uint64(29))
+        total = unsigned((total + unsigned(row[position])) * 0x9E3779B97F4A7C15)
+    return mix(total)
 
 
 @inlined
@@ -100,7 +96,7 @@ def least_image(tables: KernelTables, row: Int32s, least: Int32s) -> tuple[int, 
     return count, 0, 0
 
 
-@compiled_and_inlined
+@inlined
 def canonical(
     tables: KernelTables, work: LabellingBuffers, row: Int32s, least: Int32s
 ) -> tuple[int, int, int]:

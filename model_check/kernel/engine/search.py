@@ -1,9 +1,9 @@
 """The compiled search: breadth-first, level by level, in batches.
 
-For each batch, every worker expands rows of its own partition into buffers (`kernels.expand`); the
-tables are extended by what was missing; then every worker stores the rows that it owns
-(`insertion.insert`). Between these phases, all workers wait for each other, so none ever reads what
-another one writes. See `model_check.kernel.engine` for the whole picture.
+For each batch, every worker expands rows of its own partition into buffers (`kernels.expand`); then
+every worker stores the rows that it owns (`insertion.insert`). During both phases, the tables are
+extended by what earlier batches have missed. Between the phases, all threads wait for each other,
+so none ever reads what another one writes. See `model_check.kernel.engine` for the whole picture.
 
 A *row* is a global state as a few numbers. Its successors are looked up in tables, which are filled
 on demand: a lookup without an entry is a *miss*. A violation is recorded as the *rank* of its
@@ -11,18 +11,21 @@ property, the lowest of which is reported. A *beam* search expands only some sta
 """
 
 import time
-from collections.abc import Callable, Hashable
+from collections.abc import Callable, Hashable, Sequence
 from dataclasses import dataclass
+from functools import partial
 
 import numpy as np
 
 from model_check.kernel.checkpoints import CheckpointDirectory, Checkpoints
+from model_check.kernel.engine.batches import batches_by_key
 from model_check.kernel.engine.beam import chosen
 from model_check.kernel.engine.buffers import shape_of
 from model_check.kernel.engine.compiled import Int32s, Int64s
 from model_check.kernel.engine.global_properties import GlobalChecks
 from model_check.kernel.engine.layout import NO_PARENT
 from model_check.kernel.engine.position import SearchPosition
+from model_check.kernel.engine.prepared import prepare_if_worthwhile
 from model_check.kernel.engine.resuming import Checkpointer, saved_mark
 from model_check.kernel.engine.rows import hash_row
 from model_check.kernel.engine.runs import Runs
@@ -48,6 +51,12 @@ from model_check.support.worker_processes import LOSS, WorkerLost
 
 BATCH = 1 << 14
 """The number of rows that a worker expands before the successors are stored."""
+PORTION = 1 << 12
+"""The number of rows after which a worker lets another thread have its turn."""
+BATCHES_IN_SERIES = 32
+"""The number of batches after which no row remains deferred, so that a checkpoint is possible."""
+LARGEST_FACTOR = 8
+"""A batch of a sorted level has at most this many times `BATCH` rows."""
 GENERATORS_OF_BATCH = 120
 """With more generators than this, batches are smaller, since each row takes longer and the deadline
 is only checked between batches."""
@@ -55,6 +64,11 @@ BATCHES_BACK = 16
 """The number of batches that a worker searches for ancestors at a time. It expands few of them."""
 ROOM = 1 << 19
 """The number of rows in a worker's buffer for one owner."""
+
+_NO_MISSES = np.empty((0, 3), np.int64)
+
+type _Batch = Sequence[range | Int64s]
+"""By partition: the places of some rows."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -125,7 +139,7 @@ class CompiledSearch[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hash
         setup = WorkerSetup(
             group=shape_of(group),
             owners=owners,
-            batch=BATCH * options.batch_factor,
+            portion=PORTION,
             room=ROOM,
             keeps_delivered=system.network.keeps_delivered,
             forget=options.forget,
@@ -251,7 +265,7 @@ class CompiledSearch[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hash
             raise AsymmetryError("the nodes do not all start in the same state")
         if self._checkpointer is None or self._saved is None:
             self._store_initial(row)
-            self._fill(np.empty((0, 3), np.int64))  # see `Checkpointer.record`
+            self._derive(_NO_MISSES)  # see `Checkpointer.record`
         else:
             with self._deadline.phase(RESUMING):
                 self._checkpointer.restore(self._saved, self.found, self._deadline.check)
@@ -260,7 +274,7 @@ class CompiledSearch[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hash
         self.has_begun = True
 
     def _store_initial(self, row: Int32s) -> None:
-        partition = self.partitions[int(hash_row(row)) % len(self.partitions)]
+        partition = self.partitions[hash_row(row) % len(self.partitions)]
         partition.widen(self.tables.widths)  # every partition has room for one row
         partition.append(row[np.newaxis], np.array([NO_PARENT], np.uint32))
         partition.states = 1
@@ -278,13 +292,9 @@ class CompiledSearch[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hash
         # A level that was begun before a checkpoint is completed, even after a violation.
         while found.violation is None and (at.done or not at.is_violated):
             level = self._chosen_states()
-            while at.done < max(map(len, level)):
-                self._expand([_array(each[at.done : at.done + self._batch]) for each in level])
-                if found.stopped_by is not None:
-                    return
-                at.done += self._batch
-                if self._checkpointer is not None:
-                    self._checkpointer.mark(at, found)
+            self._expand_level(self._batches(level))
+            if found.stopped_by is not None:
+                return
             if self._system.monitor.has_global_properties and at.is_violated:
                 self._global.check_level_again(at, level)
             # The current level is the places from ``at.first`` to ``at.end`` of each partition. If
@@ -317,40 +327,94 @@ class CompiledSearch[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hash
                     at.skipped += len(states) - len(level[owner])
         return level
 
-    def _expand(self, batches: list[Int64s]) -> None:
-        """Expand some rows of each partition, and store their successors.
+    def _batches(self, level: _Batch) -> Sequence[_Batch]:
+        """The chosen states of the current level, in batches."""
+        if self._options.eager and self._options.beam is None:
+            places = list(map(range, self._at.first, self._at.end, strict=True))
+            rows = sum(map(len, places))
+            # All workers share such a batch, so it may be larger, as far as the level has rows.
+            size = max(rows // BATCHES_IN_SERIES + 1, self._batch)
+            count = -(-rows // min(size, LARGEST_FACTOR * self._batch))
+            return batches_by_key(self._workers.keyed_places(places), count)
+        starts = range(0, max(map(len, level)), self._batch)
+        return [[each[start : start + self._batch] for each in level] for start in starts]
 
-        Rows that lacked an entry in a table are expanded again once it has been filled in.
+    def _expand_level(self, batches: Sequence[_Batch]) -> None:
+        """Expand the batches that are not done yet, and store their successors.
+
+        A row that lacks an entry of a table is deferred. The system is asked for that entry during
+        the next batch, and the row joins the batch after that.
         """
+        at = self._at
+        nothing = [np.empty(0, np.int64)] * len(self.partitions)
+        waiting = ready = nothing
+        for number, batch in enumerate(batches[at.done :], start=at.done + 1):
+            deferred = self._expand(_joined(ready, batch))
+            ready = waiting
+            waiting = deferred
+            if number % BATCHES_IN_SERIES == 0 or number == len(batches):
+                self._expand_deferred(_joined(ready, waiting))
+                waiting = ready = nothing
+            if self.found.stopped_by is not None:
+                return
+            if not any(map(len, (*ready, *waiting))) and not self.tables.has_questions:
+                at.done = number
+                if self._checkpointer is not None:
+                    self._checkpointer.mark(at, self.found)
+
+    def _expand_deferred(self, batch: list[Int64s]) -> None:
+        """Fill in all misses and expand these rows, again and again until none is deferred."""
+        while self.found.stopped_by is None:
+            if self.tables.has_questions:
+                self.tables.answer()
+                self._derive(_NO_MISSES)
+            elif any(map(len, batch)):
+                batch = self._expand(batch)
+            else:
+                return
+
+    def _expand(self, batch: list[Int64s]) -> list[Int64s]:
+        """Expand some rows of each partition, and store their successors. Meanwhile, do one round
+        of filling the tables. Returns the deferred rows."""
         found = self.found
         at = self._at
         tables = self.tables
-        while any(len(batch) for batch in batches) and found.stopped_by is None:
-            results = self._workers.expand(batches)
-            for batch, result in zip(batches, results, strict=True):
-                at.expanded += len(batch) - len(result.left)
+        deferred = [places[:0] for places in batch]
+        misses = [_NO_MISSES]
+        answer = tables.answer
+        while found.stopped_by is None:
+            prepare_if_worthwhile(sum(map(len, batch)), self._system.node.count, self._deadline)
+            results = self._workers.expand(batch, answer)
+            for places, result in zip(batch, results, strict=True):
+                at.expanded += len(places) - len(result.left) - len(result.deferred)
                 at.transitions += result.transitions
                 at.record_violation(result.violation[0], result.violation[1], result.violators)
                 found.kernels.probes += result.successors
                 for milestone in tables.milestones(result.reached):
                     found.reached.setdefault(milestone, found.depth + 1)
-            batches = [result.left for result in results]
-            # Fill the tables first, since workers in other processes can store meanwhile.
-            self._fill(np.concatenate([result.misses for result in results]))
-            self._store()
+                misses.append(result.misses)
+            deferred = _joined(deferred, [result.deferred for result in results])
+            batch = [result.left for result in results]
+            # Where full buffers interrupt a batch depends on the workers. The tables must not.
+            is_complete = not any(map(len, batch))
+            self._store(partial(self._derive, np.concatenate(misses)) if is_complete else _nothing)
             if self._system.monitor.has_global_properties:
                 self._global.check_new_states(at)
             self._deadline.check()
             self._update_figures()
             self._on_progress(self.found)
+            if is_complete:
+                break
+            answer = _nothing
+        return deferred
 
-    def _fill(self, misses: Int64s) -> None:
-        self.tables.fill(misses)
+    def _derive(self, misses: Int64s) -> None:
+        self.tables.derive(misses)
         if self._checkpointer is not None:
             self._checkpointer.record(misses)
 
-    def _store(self) -> None:
-        why_full = self._workers.store()
+    def _store(self, meanwhile: Callable[[], None]) -> None:
+        why_full = self._workers.store(meanwhile)
         most = self._budget.max_states or HIGHEST_NUMBER
         if why_full is None:
             self.found.stopped_by = self._workers.exhausted()
@@ -377,6 +441,14 @@ class CompiledSearch[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hash
         found.core_calls = self.tables.steps.calls
         found.state_bytes = sum(partition.bytes_used for partition in partitions)
         found.memory_bytes = self._workers.memory_used()
+
+
+def _nothing() -> None:
+    pass
+
+
+def _joined(one: Sequence[Int64s], other: _Batch) -> list[Int64s]:
+    return [np.concatenate((own, _array(more))) for own, more in zip(one, other, strict=True)]
 
 
 def _array(places: range | Int64s) -> Int64s:

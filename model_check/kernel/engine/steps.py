@@ -72,10 +72,12 @@ class Steps[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hashable, H: 
         self.calls = 0
         """The number of calls of the node's step function."""
 
-    def _effects_of(self, node: NodeNumber, state: S, event: E) -> Effects:
+    def _effects_of(self, before: Number, event: E) -> Effects:
         self.calls += 1
-        local_steps = self._values.system.local_steps(node, state, event)
-        effects = [self._effect(node, state, step) for step in local_steps]
+        local_steps = self._values.system.local_steps(*self._values.locals[before], event)
+        effects = [self._effect(before, step) for step in local_steps]
+        if all(step.fact is None for step in local_steps):
+            return tuple(sorted(effects))
         facts = [self._values.facts.number(step.fact) for step in local_steps]
         # Outcomes that differ only in their facts are *alternatives*; see `values.Alternatives`.
         alternatives: dict[Effect, list[Number]] = {}
@@ -96,18 +98,20 @@ class Steps[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hashable, H: 
         known = tuple(sorted(alternatives)) if values.is_symmetric else ()
         return effect._replace(fact=values.step_fact(fact, known))
 
-    def _effect(self, node: NodeNumber, before: S, local: LocalStep[S, M]) -> Effect:
+    def _effect(self, before: Number, local: LocalStep[S, M]) -> Effect:
         """The effect of a step, with `SOME_FACT` if it leaves a fact."""
         values = self._values
+        node, state = values.locals[before]
+        after = before if local.state is state else values.local(node, local.state)
         restarts = local.is_restart and values.network.breaks_on_restart
         is_eager = (
             local.fact is None
             and local.violation is None
             and not restarts
-            and self._dominates(local.state, before)
+            and (after == before or self._strictly_simulates(local.state, state))
         )
         return Effect(
-            values.local(node, local.state),
+            after,
             values.messages_sent(local.messages),
             values.no_fact if local.fact is None else SOME_FACT,
             values.rank(local.violation),
@@ -117,19 +121,18 @@ class Steps[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hashable, H: 
             is_eager,
         )
 
-    def _dominates(self, after: S, before: S) -> bool:
-        """Whether ``after`` equals ``before``, or strictly simulates it.
+    def _strictly_simulates(self, after: S, before: S) -> bool:
+        """Whether ``after`` simulates ``before``, but not the other way round.
 
         Two different states that simulate each other do not count. Otherwise, a node could switch
         between them for ever, and all its other steps would be postponed.
         """
         simulates = self._node.simulates
-        return after == before or (simulates(after, before) and not simulates(before, after))
+        return simulates(after, before) and not simulates(before, after)
 
     def _delivery_effects(self, local: Number, message: Number) -> Effects:
-        node, state = self._values.locals[local]
         _, event = self._node.arrival(self._values.messages[message])
-        effects = self._effects_of(node, state, event)
+        effects = self._effects_of(local, event)
         if self._values.network.keeps_delivered:
             return effects
         # The delivery consumes a message that might have another effect later, so it is not eager.
@@ -138,7 +141,7 @@ class Steps[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hashable, H: 
     def _environment_effects(self, local: Number) -> dict[E, Effects]:
         node, state = self._values.locals[local]
         events = self._node.events(node, state)
-        return {event: self._effects_of(node, state, event) for event in events}
+        return {event: self._effects_of(local, event) for event in events}
 
     # --- symmetry ----------------------------------------------------------------------------
 
@@ -326,16 +329,17 @@ class CompiledForgetting[S: Hashable, M: Hashable](Forgetting[Number, S, M]):
             for each in self.effects(local, message)
         )
 
-    def _checked_claim(self, key: tuple[Number, Number]) -> Claim:
-        claim = self.claim(*key)
-        for image in self._steps.images(key) if self._values.is_symmetric else ():
-            if self.claim(*image) != claim:
-                node, state = self.receiver(key[0])
+    def _checked_claim(self, local: Number, message: Number) -> Claim:
+        claim = self.claim(local, message)
+        images = self._steps.images((local, message)) if self._values.is_symmetric else []
+        for local_image, message_image in images:
+            if self.claim(local_image, message_image) != claim:
+                node, state = self.receiver(local)
                 raise AsymmetryError(
-                    f"{self.message(key[1])}, to node {node} in {state}, is declared dead or "
+                    f"{self.message(message)}, to node {node} in {state}, is declared dead or "
                     "equivalent under some renamings only"
                 )
-            self._claims[image] = claim
+            self._claims[local_image][message_image] = claim
         return claim
 
 

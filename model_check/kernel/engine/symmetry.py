@@ -33,6 +33,7 @@ LARGEST_SMALL_GROUP = 240
 """The renamings of five nodes and two values. Tables of all images grow with the square of this."""
 
 _NOT_CLOSED = "the renamings are not closed under composition"
+_NO_IDENTITY = "the identity renaming changes a value"
 _TWO_IMAGES = "a value has two different images under the same renaming"
 
 
@@ -98,6 +99,20 @@ class RenamingGroup:
         """The images of numbered values. ``rename`` computes that of a value by a generator."""
         return Images(self, rename)
 
+    def orbit(self, value: int, images: list[int]) -> dict[int, list[int]]:
+        """In a small group: the images of each of the ``images`` of ``value``.
+
+        Raises:
+            AsymmetryError: if they contradict each other.
+        """
+        if images[0] != value:
+            raise AsymmetryError(_NO_IDENTITY)
+        rows = np.array(images)[self.appended.T].tolist()
+        orbit = dict(zip(images, rows, strict=True))
+        if len(orbit) < len(rows) and [orbit[each] for each in images] != rows:
+            raise AsymmetryError(_TWO_IMAGES)
+        return orbit
+
     def representatives(self, *images: Int32s) -> list[int]:
         """The first renaming for each distinct combination of ``images``, which are indexed by
         renaming. For example, [7, 7, 8, 8] and [1, 1, 1, 2] give [0, 2, 3]."""
@@ -159,7 +174,9 @@ class Images:
         """The image of ``value`` under each renaming."""
         member = self._member(value)
         images = member.orbit
-        for generator in self._group.word(member.renaming):
+        # In a small group, every renaming is a generator.
+        word = self._group.word(member.renaming) if self._group.is_large else [member.renaming]
+        for generator in word:
             images = images[self._group.prepended[generator]]
         return images
 
@@ -212,7 +229,7 @@ class Images:
                 )
                 renamed = [[self._rename(each, by) for each in distinct.tolist()] for by in level]
                 if renamed[0] != distinct.tolist():
-                    raise AsymmetryError("the identity renaming changes a value")
+                    raise AsymmetryError(_NO_IDENTITY)
                 found = np.array(renamed, np.int32)[:, inverse].ravel()
             images = np.empty_like(found)
             images[self._group.products] = found

@@ -7,11 +7,14 @@ Local steps come from `model_check.kernel.engine.base_columns`, the transitions 
 The compiled search cannot call Python, so it looks up each step in arrays, and records a *miss* if
 an entry is lacking. `Tables.fill` computes those. A *row* is a global state as numbers: for each
 node a *component*, its local state with its messages in flight; and then the properties' memory.
+
+Filling alternates between two kinds of work, so that the search can go on beside it.
+`Tables.derive` is compiled, writes to the tables that the search reads, and collects *questions*
+for the system. `Tables.answer` asks these in Python, and writes nothing that the search reads.
 """
 
 import zlib
 from collections.abc import Callable, Hashable, Iterator
-from functools import partial
 from typing import cast
 
 import numpy as np
@@ -72,6 +75,17 @@ class Tables[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hashable, H:
         self._memory_colours = GrowingArray(system.node.count, np.int64)
         self._labelling = labelling_buffers(shape_of(group))
         self._derived = empty_tables(system.node.count, group)
+        self._deferred = np.empty(0, np.int64)
+        """The misses whose derivation waits for an answer, packed like the questions."""
+        self._questions = np.empty(0, np.int64)
+        """The misses in the kernel tables that Python answers."""
+        self._answered = np.empty(0, np.int64)
+        """Those of the last call of `answer`."""
+        self._base_questions = np.empty(0, np.int64)
+        """The misses in the base tables."""
+        self._most_requests = 0
+        self.rounds = 0
+        """The number of calls of `derive` that had anything to do."""
 
     def milestones(self, reached: int) -> list[str]:
         """The milestones in a set that is given as bits."""
@@ -169,19 +183,13 @@ class Tables[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hashable, H:
         """The current contents of the tables that the search reads."""
         self._memory_images.pad(len(self._values.memories))
         self._memory_colours.pad(len(self._values.memories))
-        memory_keys, memory_values = self._memories_after.arrays()
-        pair_keys, pair_values = self._pair_ranks.arrays()
-        dropped_keys, dropped_values = self._dropped.arrays()
         derived = self._derived._asdict()
         return KernelTables(
             **{name: derived[name] for name in KernelTables._fields if name in derived},
-            memory_keys=memory_keys,
-            memory_values=memory_values,
+            memory_after=self._memories_after.array,
             memory_rank=self._values.memory_rank.array,
-            pair_keys=pair_keys,
-            pair_values=pair_values,
-            dropped_keys=dropped_keys,
-            dropped_values=dropped_values,
+            pair_rank=self._pair_ranks.array,
+            dropped=self._dropped.array,
             symmetry=LabellingTables(
                 self._group.tables,
                 self._derived.images,
@@ -212,25 +220,57 @@ class Tables[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hashable, H:
 
     def fill(self, misses: Int64s) -> None:
         """Fill in the entries that the search missed."""
-        requests = distinct_misses(misses)
-        is_direct = np.isin(requests[:, 0], _NOT_DERIVED)
-        self._node.prefetch(self._deliveries(requests[requests[:, 0] == layout.MISS_DROPPED]))
-        for kind, high, low in requests[is_direct].tolist():
+        self.derive(misses)
+        while self.has_questions:
+            self.answer()
+            self.derive(misses[:0])
+
+    @property
+    def has_questions(self) -> bool:
+        """Whether a miss that was passed to `derive` is still not filled in."""
+        return bool(len(self._questions) or len(self._base_questions))
+
+    def derive(self, misses: Int64s) -> None:
+        """Enter the answers, and what follows from them for these misses and the earlier ones."""
+        if not len(misses) and not self.has_questions:
+            return
+        self.rounds += 1
+        # The search may have missed an entry again while it was being answered.
+        new = np.setdiff1d(packed_misses(misses), self._answered, assume_unique=True)
+        kinds = new >> _KIND
+        for _, memory, _ in unpacked_misses(new[kinds == layout.MISS_MEMORY_IMAGES]).tolist():
+            self._check_deadline()
+            self._memory_images.put(memory, self._values.memory_images.by_generator(memory))
+            self._memory_colours.put(memory, self._values.memory_images.colours(memory))
+        self._questions = new[_IS_ASKED[kinds]]
+        self._derive(unpacked_misses(_distinct(self._deferred, new[_IS_DERIVED[kinds]])))
+        self.kernel_tables()  # enters the answers
+
+    def answer(self) -> None:
+        """Ask the system the questions of the last call of `derive`."""
+        questions = unpacked_misses(self._questions)
+        self._node.prefetch(self._deliveries(questions[questions[:, 0] == layout.MISS_DROPPED]))
+        for kind, high, low in questions.tolist():
             self._check_deadline()
             match kind:
+                case layout.MISS_DROPPED:
+                    dropped = self._base.part_of(high, low, self.forgetting.dropped)
+                    self._dropped.enter(high, low, dropped)
                 case layout.MISS_MEMORY:
                     self._memories_after.enter(high, low, self._properties.memory_after(high, low))
                 case layout.MISS_PAIR:
                     self._pair_ranks.enter(high, low, self._properties.pair_rank(high, low))
-                case layout.MISS_MEMORY_IMAGES:
-                    self._memory_images.put(high, self._values.memory_images.by_generator(high))
-                    self._memory_colours.put(high, self._values.memory_images.colours(high))
-                case layout.MISS_DROPPED:
-                    dropped = self._base.part_of(high, partial(self.forgetting.dropped, low))
-                    self._dropped.enter(high, low, dropped)
                 case _:
                     raise AssertionError(f"there is no miss of kind {kind}")
-        self._derive(requests[~is_direct])
+        self._answered = self._questions
+        base_misses = unpacked_misses(self._base_questions).tolist()
+        self._node.prefetch(self._base.missed_steps(base_misses))
+        for miss in base_misses:
+            self._check_deadline()
+            self._base.fill(*miss)
+        # Here, the search can go on beside this, since the arrays that it reads are only copied.
+        self._base.tables()
+        self._make_room(2 * self._most_requests)
 
     def _deliveries(self, misses: Int64s) -> Iterator[tuple[NodeNumber, S, E]]:
         """The deliveries that may be computed to decide which messages of these inboxes to drop."""
@@ -239,37 +279,39 @@ class Tables[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hashable, H:
                 yield *self._values.locals[local], self._node.arrival(message)[1]
 
     def _derive(self, requests: Int64s) -> None:
-        """Derive the requested entries, and fill in the base tables as far as that needs them."""
-        while len(requests):
-            self._make_room(len(requests))
-            # The slack bounds the rows and the misses that one request can add.
-            slack = self._base.slack
-            # Allocated in each round, since the slack may have grown in the last one.
-            misses = np.empty((4 * max(len(requests), slack), 3), np.int64)
-            deferred = np.empty_like(requests)
+        """Derive the requested entries, as far as the base tables allow."""
+        # The slack bounds the rows and the misses that one request can add.
+        slack = self._base.slack
+        misses = np.empty((4 * max(len(requests), slack), 3), np.int64)
+        deferred = np.empty_like(requests)
+        self._deferred = self._base_questions = np.empty(0, np.int64)
+        self._most_requests = max(self._most_requests, len(requests))
+        position = 0
+        while position < len(requests):
+            self._make_room(len(requests) - position)
             position, missed, deferrals = derive(
                 self._base.tables(),
                 self._derived,
                 requests,
-                0,
+                position,
                 slack,
                 self._network.keeps_delivered,
                 misses,
                 deferred,
             )
-            base_misses = distinct_misses(misses[:missed]).tolist()
-            self._node.prefetch(self._base.missed_steps(base_misses))
-            for miss in base_misses:
-                self._check_deadline()
-                self._base.fill(*miss)
-            requests = np.concatenate((deferred[:deferrals], requests[position:]))
+            self._deferred = np.concatenate((self._deferred, _packed(deferred[:deferrals])))
+            self._base_questions = _distinct(self._base_questions, _packed(misses[:missed]))
 
     def _make_room(self, requests: int = 1) -> None:
         self._derived = with_room(self._derived, self._base.slack * 4 + requests)
 
 
-_NOT_DERIVED = layout.MISS_MEMORY, layout.MISS_PAIR, layout.MISS_MEMORY_IMAGES, layout.MISS_DROPPED
-"""The kinds of misses that do not concern components."""
+_KIND = 58
+"""The position of the kind in a packed miss. No number in a miss needs more than 29 bits."""
+_KINDS = np.arange(1 << (63 - _KIND))
+_IS_ASKED = np.isin(_KINDS, (layout.MISS_MEMORY, layout.MISS_PAIR, layout.MISS_DROPPED))
+_IS_DERIVED = ~_IS_ASKED & (_KINDS != layout.MISS_MEMORY_IMAGES)
+"""By kind of miss: whether `Tables.answer` fills it in, and whether `derived` does."""
 
 
 def distinct_misses(misses: Int64s) -> Int64s:
@@ -278,11 +320,22 @@ def distinct_misses(misses: Int64s) -> Int64s:
 
 
 def packed_misses(misses: Int64s) -> Int64s:
-    """One number for each distinct miss. No number in a miss needs more than 29 bits."""
-    return np.unique(misses[:, 0] << 58 | misses[:, 1] << 29 | misses[:, 2])
+    """One number for each distinct miss."""
+    return _distinct(_packed(misses))
 
 
 def unpacked_misses(packed: Int64s) -> Int64s:
     """The inverse of `packed_misses`."""
     mask = (1 << 29) - 1
-    return np.stack((packed >> 58, packed >> 29 & mask, packed & mask), axis=1)
+    return np.stack((packed >> _KIND, packed >> 29 & mask, packed & mask), axis=1)
+
+
+def _packed(misses: Int64s) -> Int64s:
+    return misses[:, 0] << _KIND | misses[:, 1] << 29 | misses[:, 2]
+
+
+def _distinct(*parts: Int64s) -> Int64s:
+    """The distinct numbers in ascending order. ``np.unique`` hashes them first, which is slower."""
+    numbers = np.concatenate(parts)
+    numbers.sort()
+    return numbers.compress(np.diff(numbers, prepend=-1) != 0)

@@ -78,7 +78,11 @@ class Values[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hashable, H:
         """By view: a local state that has it."""
         self.local_images = group.images(self._rename_local)
         self.message_images = group.images(self._rename_message)
-        self.outbox_images = group.images(self.rename_outbox)
+        self._renamed_messages = [
+            Memo(partial(self._message_image, generator)).__getitem__
+            for generator in range(len(group.generators))
+        ]
+        """By generator: the function from a message to its image."""
         self.sent_images = group.images(self._rename_sent)
         self.event_images = group.images(self._rename_event)
         self._message_colours = Memo(self._colour_message)
@@ -186,8 +190,8 @@ class Values[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hashable, H:
     def _colour_message(self, message: Number) -> Int64s:
         """The colour of each node in a message. Colours are hashed so that their sums rarely
         collide, and are all near 2**28 so that a sum grows with the number of messages."""
-        colours = self.message_images.colours(message).astype(np.uint64)
-        return np.array([(1 << 28) + (int(mix(each)) >> 44) for each in colours], np.int64)
+        colours = self.message_images.colours(message).tolist()
+        return np.array([(1 << 28) + (mix(each) >> 44) for each in colours], np.int64)
 
     def _rename_sent(self, sent: Number, generator: int) -> Number:
         node = self.group.generators[generator].node
@@ -229,12 +233,20 @@ class Values[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hashable, H:
     def _rename_message(self, message: Number, generator: int) -> Number:
         return self.messages.number(self._renamed(self.messages[message], generator))
 
+    def _message_image(self, generator: int, message: Number) -> Number:
+        return self.message_images.by_generator(message)[generator]
+
+    def outbox_orbit(self, outbox: Number) -> dict[Number, list[Number]]:
+        """See `RenamingGroup.orbit`. Outboxes are too many to be kept in `Images`."""
+        renamings = range(len(self.group))
+        return self.group.orbit(outbox, [self.rename_outbox(outbox, each) for each in renamings])
+
     def rename_outbox(self, outbox: Number, generator: int) -> Number:
         """The image of an outbox under a generator."""
         return self.outboxes.number(
             self.network.rename(
                 self.outboxes[outbox],
-                lambda message: self.message_images.by_generator(message)[generator],
+                self._renamed_messages[generator],
                 self.group.generators[generator].node,
             )
         )

@@ -3,15 +3,13 @@
 Each worker owns the *partition* of the states that hash to it. `search` alternates between two
 calls. In ``expand``, each worker computes the successors of a batch of its states, into buffers of
 its own. In ``store``, each takes the successors that it owns from all buffers. All workers finish
-one phase before the next begins.
+one phase before the next begins. During either, the main thread extends the tables.
 
 `SearchWorkers` is that interface, which `model_check.kernel.distributed` also implements for Ray. A
 state is a *row* of numbers, and its *place* is its index in its partition.
 """
 
-import time
 from collections.abc import Callable, Iterable, Sequence
-from concurrent.futures import ThreadPoolExecutor, wait
 from dataclasses import dataclass
 from typing import Any, NamedTuple, Protocol
 
@@ -19,8 +17,9 @@ import numpy as np
 
 from model_check.kernel.contracts import ContractError
 from model_check.kernel.engine.ancestors import TargetRows
+from model_check.kernel.engine.batches import keyed_places
 from model_check.kernel.engine.buffers import GroupShape, take_misses, worker_buffers
-from model_check.kernel.engine.compiled import Int32s, Int64s
+from model_check.kernel.engine.compiled import Int32s, Int64s, UInt64s
 from model_check.kernel.engine.kernels import expand
 from model_check.kernel.engine.layout import NO_VIOLATION, Buffers, KernelTables
 from model_check.kernel.engine.storage import (
@@ -31,6 +30,7 @@ from model_check.kernel.engine.storage import (
     StoredStates,
 )
 from model_check.kernel.engine.tables import Tables
+from model_check.kernel.engine.threads import Threads
 from model_check.kernel.explore import Budget, Figures
 from model_check.support.machine import memory_used
 
@@ -44,7 +44,8 @@ class WorkerSetup:
     group: GroupShape
     owners: int
     """The number of partitions."""
-    batch: int
+    portion: int
+    """The rows that one compiled call expands."""
     room: int
     """The rows that a worker's buffer holds for each owner."""
     keeps_delivered: bool
@@ -55,8 +56,10 @@ class WorkerSetup:
 class ExpandedBatch(NamedTuple):
     """The result of expanding a batch, besides the successors."""
 
+    deferred: Int64s
+    """The places that have missed an entry of a table."""
     left: Int64s
-    """The places that remain to be expanded."""
+    """The places that were not tried, for lack of room in the buffers."""
     misses: Int64s
     transitions: int
     successors: int
@@ -78,10 +81,15 @@ class SearchWorkers(Protocol):
     def partitions(self) -> Sequence[StoredStates]:
         """The stored states of each worker."""
 
-    def expand(self, batches: Sequence[Int64s]) -> list[ExpandedBatch]:
-        """Expand a batch of each partition."""
+    def keyed_places(self, level: Sequence[range]) -> list[UInt64s]:
+        """The `keyed_places` of each partition."""
 
-    def store(self) -> str | None:
+    def expand(
+        self, batches: Sequence[Int64s], meanwhile: Callable[[], None]
+    ) -> list[ExpandedBatch]:
+        """Expand a batch of each partition. ``meanwhile`` must leave the kernel tables alone."""
+
+    def store(self, meanwhile: Callable[[], None]) -> str | None:
         """Finish storing the successors. Returns why some had no room, as in "stopped by ..."."""
 
     def predecessors(self, places: Sequence[range], targets: TargetRows) -> list[Int32s]:
@@ -108,33 +116,53 @@ def expand_batch(
     partition: StatePartition,
     owner: int,
     batch: Int64s,
+    pause: Callable[[], None] = lambda: None,
 ) -> ExpandedBatch:
-    """Replace the rows in ``buffers`` by the successors of the places in ``batch``.
+    """Replace the rows in ``buffers`` by the successors of the places in ``batch``. ``pause`` is
+    called between two portions.
 
     Raises:
         ContractError: if those of a single state do not fit.
     """
     buffers.counts[:] = 0
-    taken, deferred, missed, transitions = expand(
-        tables,
-        buffers,
-        partition.rows(batch),
-        batch,
-        owner,
-        setup.keeps_delivered,
-        setup.forget,
-        setup.group.renamings,
-        setup.eager,
-    )
-    if len(batch) and not taken and not missed and not buffers.counts.any():
-        raise ContractError(f"more than {setup.room} actions are possible in one state")
-    violators = batch[:0]
-    if buffers.violation[0] < NO_VIOLATION:
-        violators = batch[buffers.ranks[: len(batch)] == buffers.violation[0]]
-        buffers.ranks[:] = NO_VIOLATION
+    deferred = [batch[:0]]
+    misses = [np.empty((0, 3), np.int64)]
+    violating = [batch[:0]]
+    ranks = [buffers.ranks[:0]]
+    done = 0
+    transitions = 0
+    for first in range(0, len(batch), setup.portion):
+        if first:
+            pause()
+        places = batch[first : first + setup.portion]
+        taken, deferrals, missed, its_transitions = expand(
+            tables,
+            buffers,
+            partition.rows(places),
+            places,
+            owner,
+            setup.keeps_delivered,
+            setup.forget,
+            setup.group.renamings,
+            setup.eager,
+        )
+        if not first and not taken and not missed:
+            raise ContractError(f"more than {setup.room} actions are possible in one state")
+        done += taken
+        transitions += int(its_transitions)
+        deferred.append(buffers.deferred[:deferrals].copy())
+        misses.append(np.concatenate((buffers.misses[:missed], take_misses(buffers.labelling))))
+        if buffers.violation[0] < NO_VIOLATION:
+            violating.append(places)
+            ranks.append(buffers.ranks[: len(places)].copy())
+            buffers.ranks[:] = NO_VIOLATION
+        if taken < len(places):
+            break
+    violators = np.concatenate(violating)[np.concatenate(ranks) == buffers.violation[0]]
     return ExpandedBatch(
-        left=np.concatenate((buffers.deferred[:deferred], batch[taken:])),
-        misses=np.concatenate((buffers.misses[:missed], take_misses(buffers.labelling))),
+        deferred=np.concatenate(deferred),
+        left=batch[done:],
+        misses=np.concatenate(misses),
         transitions=transitions,
         successors=int(buffers.counts.sum()),
         reached=int(buffers.reached[0]),
@@ -157,9 +185,9 @@ def predecessors_in(
         left = np.arange(first, min(first + CHUNK, places.stop))
         left = left[targets.may_follow(partition.rows(left), tables.local)]
         while len(left):
-            result = expand_batch(setup, tables, buffers, partition, 0, left[: setup.batch])
+            result = expand_batch(setup, tables, buffers, partition, 0, left)
             assert not len(result.misses)
-            left = np.concatenate((result.left, left[setup.batch :]))
+            left = result.left
             for owner, count in enumerate(buffers.counts):
                 hits = targets.among(buffers.rows[owner, :count])
                 # A state's number is its place times the number of partitions, plus its partition.
@@ -180,27 +208,38 @@ class ThreadWorkers:
         self._room = StorageBudget(budget)
         self.partitions = self._room.partitions(setup.group.nodes + 1, setup.owners, setup.owners)
         self._buffers = [
-            worker_buffers(setup.group, setup.owners, setup.batch, setup.room)
+            worker_buffers(setup.group, setup.owners, setup.portion, setup.room)
             for _ in self.partitions
         ]
         self._widths: Sequence[int] = ()
-        self._pool = ThreadPoolExecutor(found.workers)
+        self._threads = Threads(found.workers)
 
-    def expand(self, batches: Sequence[Int64s]) -> list[ExpandedBatch]:
+    def keyed_places(self, level: Sequence[range]) -> list[UInt64s]:
+        """Let each thread sort its part of the level."""
+
+        def work(owner: int, places: range) -> UInt64s:
+            return keyed_places(self.partitions[owner], places)
+
+        return self._threads.run(work, level)[0]
+
+    def expand(
+        self, batches: Sequence[Int64s], meanwhile: Callable[[], None]
+    ) -> list[ExpandedBatch]:
         """Let each thread expand its batch into its buffers."""
         tables = self._tables.kernel_tables()
         self._widths = self._tables.widths
+        pause = self._threads.pause
 
         def work(owner: int, batch: Int64s) -> ExpandedBatch:
             buffers = self._buffers[owner]
             partition = self.partitions[owner]
-            return expand_batch(self._setup, tables, buffers, partition, owner, batch)
+            return expand_batch(self._setup, tables, buffers, partition, owner, batch, pause)
 
-        results, seconds = in_parallel(self._pool, work, batches)
+        results, seconds = self._threads.run(work, batches, meanwhile)
         self._counters.expanding += seconds
         return results
 
-    def store(self) -> str | None:
+    def store(self, meanwhile: Callable[[], None]) -> str | None:
         """Let each partition store its rows from all buffers."""
         offered = sum(int(buffers.counts.sum()) for buffers in self._buffers)
         owners = range(self._setup.owners)
@@ -219,7 +258,7 @@ class ThreadWorkers:
         # Near the state limit, partitions store in turn, so that the limit is met exactly. They
         # never do so on this thread, where an interrupt could leave rows half widened.
         tasks = [list(owners)] if offered > self._spare() else [[owner] for owner in owners]
-        complete, seconds = in_parallel(self._pool, store, tasks)
+        complete, seconds = self._threads.run(store, tasks, meanwhile)
         self._counters.storing += seconds
         return None if all(complete) else self._room.why_full(self.partitions, len(owners))
 
@@ -232,7 +271,7 @@ class ThreadWorkers:
             partition = self.partitions[owner]
             return predecessors_in(self._setup, tables, buffers, partition, own, targets)
 
-        return in_parallel(self._pool, work, places)[0]
+        return self._threads.run(work, places)[0]
 
     def _spare(self) -> int:
         return self._most - sum(partition.stored for partition in self.partitions)
@@ -247,26 +286,4 @@ class ThreadWorkers:
 
     def close(self) -> None:
         """End the threads. The partitions can still be read."""
-        self._pool.shutdown()
-
-
-def in_parallel[A, T](
-    pool: ThreadPoolExecutor, work: Callable[[int, A], T], arguments: Iterable[A]
-) -> tuple[list[T], float]:
-    """Call ``work`` with each argument and its number, and wait for all, even after an interrupt.
-
-    Returns the results, and the processor seconds of all calls.
-    """
-
-    def timed(number: int, argument: A) -> tuple[T, float]:
-        started = time.thread_time()
-        return work(number, argument), time.thread_time() - started
-
-    futures = [pool.submit(timed, *each) for each in enumerate(arguments)]
-    try:
-        wait(futures)
-    except KeyboardInterrupt:
-        wait(futures)
-        raise
-    results = [future.result() for future in futures]
-    return [result for result, _ in results], sum(seconds for _, seconds in results)
+        self._threads.close()

@@ -3,6 +3,7 @@
 import inspect
 import re
 import sys
+from itertools import islice
 from pathlib import Path
 
 import httpx
@@ -32,6 +33,15 @@ def test_the_first_command_explores_the_core(tmp_path):
     done = run(check.command, tmp_path, activated() | {"NUMBA_CACHE_DIR": str(cache)})
     assert check.problem(done) == ""
     assert not cache.exists(), "compiling takes longer than this search"
+
+
+def test_the_counterexample_is_found_without_compiling(tmp_path):
+    cache = tmp_path / "compiled"
+    for each in islice(examples(README), 2):
+        done = run(each.command, tmp_path, activated() | {"NUMBA_CACHE_DIR": str(cache)})
+        assert each.problem(done) == ""
+    assert "broken.py:is_up_to_date" in each.command
+    assert not list(cache.rglob("*.nbc"))
 
 
 def test_the_commands_print_what_is_shown(tmp_path):
