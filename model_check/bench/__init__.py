@@ -1,6 +1,7 @@
 """Measurements of speed and memory on this machine: ``raft-ref bench``.
 
 - `engines`: the same systems on each engine, and on TLC (`tlc`), which also checks our counts;
+- `explorations`: whole commands of ``raft-ref check``, beside those of another installation;
 - `profile`: where the compiled engine spends its time;
 - `on_ray`: one search on threads and on Ray's actors;
 - `installations` and `orphans`: run and time this installation, or another one;

@@ -36,11 +36,8 @@ class BenchConfiguration:
     complete_reference: Size | None
     """The smallest benchmark in which the reference engine explores it completely."""
     network: NetworkName = "replayable"
-
-    @property
-    def is_for_tlc(self) -> bool:
-        """Whether TLC explores it within a minute."""
-        return self.complete_reference == "small"
+    is_for_tlc: bool = False
+    """Whether TLC explores it too, which takes it two minutes at most."""
 
     def is_in(self, size: Size) -> bool:
         """Whether a benchmark of ``size`` contains it."""
@@ -53,9 +50,16 @@ class BenchConfiguration:
 
 
 CONFIGURATIONS = (
-    BenchConfiguration("1 term, 1 entry, 2 values", Bounds(), "small", "small"),
+    BenchConfiguration("1 term, 1 entry, 2 values", Bounds(), "small", "small", is_for_tlc=True),
     BenchConfiguration(
-        "1 term, 1 entry, 2 values, restarts", Bounds(restarts=True), "small", "small"
+        "1 term, 1 entry, 2 values, restarts",
+        Bounds(restarts=True),
+        "small",
+        "small",
+        is_for_tlc=True,
+    ),
+    BenchConfiguration(
+        "1 term, 2 entries", Bounds(max_log=2, values=1), "medium", "large", is_for_tlc=True
     ),
     BenchConfiguration("2 terms, no entries", Bounds(max_term=2, max_log=0), "medium", "large"),
     BenchConfiguration("1 term, 3 entries", Bounds(max_log=3, values=1), "medium", "large"),
@@ -250,8 +254,8 @@ class Comparison:
 
 
 def compare_with_tlc(size: Size) -> Iterator[Comparison]:
-    """Explore with TLC those configurations of a benchmark of ``size`` that take it less than a
-    minute. Properties are left out, since TLC checks its own.
+    """Explore with TLC those configurations of a benchmark of ``size`` that are meant for it.
+    Properties are left out, since TLC checks its own.
 
     Raises: MeasurementError: if it finds other numbers of states or transitions. TlcMissing: if TLC
     or Java is not installed.

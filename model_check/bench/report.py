@@ -7,6 +7,7 @@ from typing import Annotated, Any, Literal
 from msgspec import Meta, field
 
 from model_check.bench.engines import Comparison, Measurement, Size
+from model_check.bench.explorations import ExplorationCost
 from model_check.bench.findings import FindingCost
 from model_check.bench.histories import HistorySpeed
 from model_check.bench.libraries import QuickCheck
@@ -106,3 +107,5 @@ class BenchReport(MeasuredReport, frozen=True, kw_only=True):
     """One search of the compiled engine: undisturbed, resumed, and with its states in files."""
     against_tlc: Sequence[Comparison]
     """Empty unless requested."""
+    against: Sequence[ExplorationCost] = ()
+    """With `--against`: the costs of this installation, and then those of the other."""

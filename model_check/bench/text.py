@@ -3,6 +3,7 @@
 from collections.abc import Sequence
 
 from model_check.bench.engines import Comparison, Measurement
+from model_check.bench.explorations import ExplorationCost
 from model_check.bench.histories import HistorySpeed
 from model_check.bench.on_ray import TimedSearch
 from model_check.bench.profile import ProfiledSearch
@@ -73,6 +74,25 @@ def tlc_table(comparisons: Sequence[Comparison]) -> Table:
         for each in comparisons
     ]
     return Table(header, rows)
+
+
+def explorations_table(this: ExplorationCost, other: ExplorationCost) -> Table:
+    """The costs of two installations, and their ratios."""
+    own, others = (
+        {
+            "one worker, s": each.seconds_of_one_worker,
+            "two workers, s": each.seconds_of_two_workers,
+            "two workers, to one": each.seconds_of_two_workers / each.seconds_of_one_worker,
+            "two workers, GiB": each.memory_bytes / 2**30,
+            "first counterexample, processor s": each.counterexample_processor_seconds,
+        }
+        for each in (this, other)
+    )
+    rows = [
+        [name, f"{figure:.2f}", f"{others[name]:.2f}", f"{figure / max(others[name], 1e-9):.2f}"]
+        for name, figure in own.items()
+    ]
+    return Table([f"check {this.search}", "this", "the other", "ratio"], rows)
 
 
 def ray_table(searches: Sequence[TimedSearch]) -> Table:

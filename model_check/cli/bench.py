@@ -7,6 +7,7 @@ from pathlib import Path
 import click
 
 from model_check.bench.engines import SIZES, Size, compare_with_tlc, measure
+from model_check.bench.explorations import measure_explorations
 from model_check.bench.histories import measure_histories
 from model_check.bench.on_ray import compare_with_threads
 from model_check.bench.profile import profile_engine
@@ -21,6 +22,7 @@ from model_check.bench.report import (
 )
 from model_check.bench.text import (
     engines_table,
+    explorations_table,
     histories_table,
     profiles_table,
     proofs_table,
@@ -52,6 +54,7 @@ from raft_ref.support.systems import require
     "160 million states, 8 GiB.",
 )
 @json_option
+@against_option
 @click.option(
     "--against-tlc",
     is_flag=True,
@@ -63,6 +66,7 @@ def bench_command(
     *,
     size: Size,
     json_path: Path | None,
+    against: str | None,
     against_tlc: bool,
 ) -> int:
     """Measure the engines on this machine, in one run.
@@ -76,12 +80,18 @@ def bench_command(
 
     Last, one search is profiled: undisturbed, resumed from a checkpoint, and with --spill.
 
+    With --against, both installations also run a large search with one worker and with two, and the
+    README's counterexample before they have compiled anything. That takes ten minutes.
+
     Exit codes: 0 measured; 2 usage, or it could not be measured.
     """
     if subcommand_follows(context):
         return 0
     if against_tlc:
         _require_tlc()
+    compared = installations(against) if against and against.strip() else []
+    with measuring() as on_status:
+        costs = [measure_explorations(each, size, on_status) for each in compared]
     prepare_explorer()
     with live_progress(STARTING) as on_progress:
         measurements = list(measure(size, on_progress))
@@ -89,7 +99,11 @@ def bench_command(
     with live_progress("TLC") if against_tlc else nullcontext():
         comparisons = list(compare_with_tlc(size)) if against_tlc else []
     report = BenchReport(
-        size=size, measurements=measurements, profiles=profiles, against_tlc=comparisons
+        size=size,
+        measurements=measurements,
+        profiles=profiles,
+        against_tlc=comparisons,
+        against=costs,
     )
     is_stdout_free = write_json(report, json_path)
     if is_stdout_free:
@@ -97,6 +111,8 @@ def bench_command(
         show_table(profiles_table(profiles))
         if comparisons:
             show_table(tlc_table(comparisons))
+        if costs:
+            show_table(explorations_table(*costs))
     return 0
 
 

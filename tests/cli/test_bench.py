@@ -3,6 +3,7 @@
 import json
 from dataclasses import replace
 from functools import cache
+from pathlib import Path
 
 import pytest
 from jsonschema import Draft202012Validator
@@ -10,14 +11,18 @@ from jsonschema import Draft202012Validator
 from model_check.bench import engines as bench
 from model_check.bench import profile as bench_engine
 from model_check.bench.engines import BenchConfiguration, MeasurementError, measure
+from model_check.bench.explorations import measure_explorations
+from model_check.bench.installations import BenchFailed
 from model_check.cli.main import run
+from model_check.cli.options import bench as bench_options
+from model_check.kernel.explore import ignore
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from spec import formats
 from tests.support.interrupts import interrupt
 
 TINY = (
-    BenchConfiguration("complete", Bounds(servers=2, max_log=0), "small", "small"),
+    BenchConfiguration("complete", Bounds(servers=2, max_log=0), "small", "small", is_for_tlc=True),
     BenchConfiguration("too large", Bounds(servers=2, max_log=0, restarts=True), "small", None),
     BenchConfiguration("for later", Bounds(servers=9, max_term=9), "large", "large"),
 )
@@ -116,6 +121,37 @@ def test_the_table(capsys: pytest.CaptureFixture[str]) -> None:
     assert "│ complete" in out
     assert "resumed halfway" in out
     assert "compiled, symmetry, eager, forget, 2 workers" in out
+
+
+def installation(tmp_path: Path, name: str, *, holds: int = 0) -> str:
+    """A command that has the exit codes of ``check``, and logs its cache and its arguments."""
+    script = tmp_path / name
+    script.write_text(
+        f'echo "$NUMBA_CACHE_DIR $*" >> {script}.log\n'
+        f'case "$*" in *mutant*) exit 1;; *max-states*) exit 4;; *) exit {holds};; esac\n'
+    )
+    return f"sh {script}"
+
+
+@pytest.mark.usefixtures("_measured_once")
+def test_two_installations_are_compared(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    monkeypatch.delenv("NUMBA_CACHE_DIR", raising=False)
+    monkeypatch.setattr(bench_options, "THIS", installation(tmp_path, "this").split())
+    assert run(["bench", "--size", "small", "--against", installation(tmp_path, "other")]) == 0
+    assert "two workers, to one" in capsys.readouterr().out
+    for name in ("this", "other"):
+        fresh, _, one, two = (tmp_path / f"{name}.log").read_text().splitlines()
+        assert fresh.startswith("/")
+        assert "broken.py:is_up_to_date" in fresh
+        assert one.startswith(" check")
+        assert one.replace("--workers=1", "--workers=2") == two != one
+
+
+def test_a_wrong_verdict_is_no_measurement(tmp_path: Path) -> None:
+    with pytest.raises(BenchFailed, match="--workers=1 has exit code 1"):
+        measure_explorations(installation(tmp_path, "other", holds=1).split(), "small", ignore)
 
 
 @pytest.mark.parametrize(
