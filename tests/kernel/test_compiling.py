@@ -1,5 +1,8 @@
 """Compiling the engine ahead of time, which usually happens in another process."""
 
+import subprocess
+import sys
+
 import pytest
 
 from model_check.kernel.engine import compiling
@@ -33,3 +36,10 @@ def test_the_tiny_exploration_sends_receives_and_renames(monkeypatch):
     compiling.compile_everything()
     # Nobody has greeted; either has, heard or not; both have, each heard or not.
     assert [exploration.states for exploration in found] == [1 + 2 * 2 + 4]
+
+
+@pytest.mark.expensive
+def test_the_marker_is_known_before_the_engine_is_imported():
+    program = "from model_check.kernel.engine.prepared import marker; print(marker())"
+    output = subprocess.check_output([sys.executable, "-c", program], text=True)  # noqa: S603
+    assert output == f"{compiling.marker()}\n"

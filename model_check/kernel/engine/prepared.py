@@ -17,7 +17,7 @@ from pathlib import Path
 
 import numba
 
-from model_check.kernel.engine.compiled import FUNCTIONS, INTERPRETER
+from model_check.kernel.engine.compiled import FUNCTIONS, INTERPRETER, compiled
 from model_check.kernel.explore import COMPILING
 from model_check.support.deadline import Deadline
 
@@ -87,6 +87,11 @@ def _compile_in_child(deadline: Deadline) -> None:
 def is_prepared() -> bool:
     """Whether everything has been compiled from the current sources for this machine."""
     return marker().exists()
+
+
+@compiled
+def _any_function() -> None:
+    """Never called. With it, `FUNCTIONS` has one to ask, whichever modules have been imported."""
 
 
 def directory() -> Path:
