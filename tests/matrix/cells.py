@@ -3,7 +3,6 @@
 Each source takes the options ``bug`` and ``style``, and has a branch for each name below.
 """
 
-from itertools import product
 from typing import NamedTuple
 
 BUGS = {
@@ -70,6 +69,3 @@ class Cell(NamedTuple):
     style: str
     bug: str
     """Empty for the correct Raft."""
-
-
-CELLS = [Cell(*it) for it in product(KINDS, STYLES, ["", *BUGS])]

@@ -23,8 +23,8 @@ def result_of(cell: Cell, seed: int, folder: Path) -> str:
     with subprocess.Popen(command, cwd=directory, **pipes) as check:  # noqa: S603
         for line in check.stdout:
             output.append(line)
-            # A program's run takes longer to shorten than to find.
-            if line.startswith(_SIGHTING) and cell.kind.endswith("program"):
+            # A run takes longer to shorten than to find.
+            if line.startswith(_SIGHTING):
                 check.send_signal(SIGINT)
     assert check.returncode in _RESULTS, "".join(output)
     if _RESULTS[check.returncode] == INCONCLUSIVE:
