@@ -181,9 +181,12 @@ func (p *planner) missCommands(sizes ...int) {
 	}
 }
 
-// missState makes a snapshot above gRPC's limit of 4 MiB for a message, by commands that few Rafts refuse.
-func (p *planner) missState() {
-	p.missCommands(slices.Repeat([]int{450 << 10}, p.w.settings.SnapshotThreshold)...)
+// largeCommands is the number of commands of missMebibytes, and the threshold that puts them into a snapshot.
+const largeCommands = 14
+
+// missMebibytes exceeds gRPC's limit of 4 MiB for a message, by commands that few Rafts refuse.
+func (p *planner) missMebibytes() {
+	p.missCommands(slices.Repeat([]int{450 << 10}, largeCommands)...)
 }
 
 // delaySnapshot lets a follower need a snapshot, and holds the first snapshot back. The leader may send

@@ -192,6 +192,17 @@ func (p *planner) overwriteLarge() {
 	p.audit(p.overwrite(write, write, p.Chance(0.3)))
 }
 
+// overwriteSegments replaces enough bytes to fill several files of a log by a few small entries.
+func (p *planner) overwriteSegments() {
+	old := p.leader
+	p.crashAtOverwrite(old, p.replaceLeader(func() {
+		for range 6 {
+			p.writeLarge(old, 450<<10)
+			p.w.runFor(p.electionTime() / 3)
+		}
+	}, nothing))
+}
+
 // overwriteAndRestart restarts the deposed leader after each entry, until a snapshot ends its log. All
 // that it then loads beyond the snapshot is an entry that it had dropped.
 func (p *planner) overwriteAndRestart() {

@@ -179,3 +179,40 @@ func (p *planner) removeLeader() {
 		p.w.reach(changedMembersScene)
 	}
 }
+
+// shrinkTo removes followers until so many members are left, and reports whether they are.
+func (p *planner) shrinkTo(size int) bool {
+	for len(p.members()) > size {
+		if !p.change(protocol.Remove, p.anyOf(p.followers()), nothing) {
+			return false
+		}
+	}
+	return p.settle()
+}
+
+// removeUnheardLeader lets the leader of two members remove itself, and lose its office before the other
+// has heard of that. It has the longer log, so it must stand again (§4.2.2 of the dissertation).
+func (p *planner) removeUnheardLeader() {
+	if !p.shrinkTo(2) {
+		return
+	}
+	w, leader, others := p.w, p.leader, p.followers()
+	p.separate(leader)
+	p.call(leader, atOnce, item{Kind: protocol.Remove, Member: leader.id})
+	w.runFor(2 * w.unit)
+	p.restart(p.anyCrash(), leader)
+	p.dropQueued(leader, others...)
+	w.reach(changedMembersScene)
+}
+
+// leaveOneMember shrinks the cluster to its leader, which needs no reply for a commit. That crashes at an
+// acknowledgement, and then gets company again.
+func (p *planner) leaveOneMember() {
+	if !p.shrinkTo(1) || p.commit() == nil || !p.restart(p.hardCrash(), p.leader) || p.commit() == nil {
+		return
+	}
+	p.w.reach(changedMembersScene)
+	if newcomer := p.anyOf(p.spares()); newcomer != nil {
+		p.change(protocol.Add, newcomer, nothing)
+	}
+}

@@ -27,6 +27,19 @@ func (p *planner) blackOut(writesBack bool) {
 	p.w.runFor(3 * p.w.unit)
 }
 
+// blackOutSegments cuts the power of all servers after each of several large writes, one of which may have
+// begun a new file.
+func (p *planner) blackOutSegments() {
+	for range 6 {
+		p.writeLarge(p.leader, 450<<10)
+		p.awaitAnswers(p.leader)
+		if !p.restart(p.hardCrash(), p.members()...) || p.commit() == nil {
+			return
+		}
+		p.w.reach(blackoutScene)
+	}
+}
+
 // A bareQuorum is a majority with no server to spare, and the rest of the cluster.
 type bareQuorum struct {
 	holders, rest []*server
@@ -320,6 +333,32 @@ func (p *planner) loseMinority(number int, kind string) {
 		p.awaitNoAnswer(lost)
 	}
 	w.runFor(w.unit / 10)
+}
+
+// leaveRivals takes the leader away for good, and leaves one server with the higher term, and one with the
+// longer log. Only the second can win, once it has learned that term. With pre-votes, the first gets its
+// term only if both miss their leader for a while.
+func (p *planner) leaveRivals() {
+	w, leader := p.w, p.leader
+	for range 3 {
+		unheard := p.holdUp(leader, p.followers()...)
+		s := p.awaitCandidate(p.followers(), false)
+		if s == nil {
+			return
+		}
+		apart := p.separate(s)
+		p.dropQueued(s, without(p.members(), s)...)
+		p.end(unheard)
+		if write := p.offer(leader); p.awaitCommit(write, w.unit/3) {
+			p.stage(item{Kind: partition, Servers: ids(leader), IsLasting: true})
+			p.dropQueued(s, without(p.members(), s)...)
+			return
+		}
+		if p.end(apart); !p.settle() {
+			return
+		}
+		leader = p.leader
+	}
 }
 
 // awaitNoAnswer lets the others call servers that stand still for a long time, on old connections and

@@ -117,6 +117,7 @@ func scenes() []scene {
 			{play: func(p *planner) { p.blackOut(withoutWriteback) }},
 			// The log has outgrown its first page, and perhaps its first file.
 			{play: func(p *planner) { p.runLoad(120, 3*p.w.unit); p.blackOut(afterWriteback) }, thresholds: none, hasHardDisks: true},
+			{play: (*planner).blackOutSegments, needs: []need{padded}, servers: []float64{3}, thresholds: none, hasHardDisks: true},
 		}},
 		{name: rivalsScene, needs: []need{majority}, retries: 2, ways: []way{
 			{play: func(p *planner) { p.contest(atOnceToo, noCrash) }},
@@ -163,6 +164,7 @@ func scenes() []scene {
 			minorityWay(secondMinority, freeze, freezes),
 			minorityWay(leadersMinority, freeze, freezes),
 			minorityWay(secondMinority, slowDisk, files),
+			{play: (*planner).leaveRivals, servers: []float64{3}, isLast: true},
 		}},
 		{name: overwriteScene, needs: []need{majority}, retries: 1, ways: []way{
 			{play: func(p *planner) { p.overwriteBacklog(p.Chance(0.5)) }, thresholds: none},
@@ -176,6 +178,7 @@ func scenes() []scene {
 			{play: func(p *planner) { p.leadAgain(timelyReply) }, servers: []float64{5}, thresholds: none},
 			{play: (*planner).overwriteBehindSnapshot, needs: []need{snapshots, part(protocol.Applied)}, servers: []float64{3}, thresholds: []float64{14, 20}},
 			{play: (*planner).overwriteAndCrash, needs: []need{restarts}, thresholds: high, hasHardDisks: true},
+			{play: (*planner).overwriteSegments, needs: []need{padded, restarts}, servers: []float64{3}, thresholds: none},
 		}},
 		{name: figure8Scene, needs: []need{majority}, retries: 1, ways: []way{
 			{play: func(p *planner) { p.passOnOldEntries(int(p.Pick(1, 4))) }, thresholds: high},
@@ -189,7 +192,7 @@ func scenes() []scene {
 			{play: (*planner).missSnapshot, thresholds: low},
 			{play: func(p *planner) { p.missCommands(longValueSize, 3<<10, 40<<10, 70<<10, 1100<<10) }, needs: []need{padded}, thresholds: none},
 			{play: func(p *planner) { p.missCommands(20<<10, 20<<10, 70<<10, 200<<10) }, needs: []need{padded}, thresholds: []float64{2}},
-			{play: (*planner).missState, needs: []need{padded, snapshots}, servers: []float64{3}, thresholds: []float64{14}},
+			{play: (*planner).missMebibytes, needs: []need{padded, snapshots}, servers: []float64{3}, thresholds: []float64{largeCommands}},
 			{play: (*planner).missThousands, servers: []float64{3}, thresholds: []float64{600, neverCompacts, neverCompacts}},
 			{play: func(p *planner) { p.crashBehind(kill) }, needs: []need{restarts, part(protocol.Applied)}, servers: []float64{3}, thresholds: none},
 			{play: (*planner).breakTransfers, needs: []need{snapshots}, thresholds: []float64{120}, isLast: true},
@@ -198,6 +201,7 @@ func scenes() []scene {
 			transferWay(func(p *planner, s *server) { p.dropQueued(p.leader, s) }),
 			transferWay((*planner).renewSnapshot),
 			transferWay((*planner).replaceSender),
+			{play: (*planner).missMebibytes, needs: []need{padded}, servers: []float64{3}, thresholds: none},
 		}},
 		{name: lateSnapshotScene, needs: []need{majority, snapshots, readableMessages}, ways: []way{
 			{play: (*planner).delaySnapshot, thresholds: []float64{12, 20}},
@@ -226,6 +230,8 @@ func scenes() []scene {
 			{play: (*planner).missChanges, needs: []need{changes, snapshots}, servers: []float64{3}, thresholds: low, isLast: true},
 			{play: (*planner).crashAmidChanges, needs: []need{changes, restarts}, servers: []float64{3}, thresholds: high, isLast: true},
 			{play: (*planner).deposeAmidChanges, needs: []need{changes}, isLast: true},
+			{play: (*planner).removeUnheardLeader, needs: []need{part(protocol.Remove)}, servers: []float64{3}, isLast: true},
+			{play: (*planner).leaveOneMember, needs: []need{part(protocol.Remove)}, servers: []float64{3}, hasHardDisks: true, isLast: true},
 			{play: (*planner).compactChanges, needs: []need{changes, restarts, snapshots}, servers: []float64{3}, thresholds: low, isLast: true},
 		}},
 		{name: steadyLoadScene, ways: []way{

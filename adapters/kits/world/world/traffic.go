@@ -55,8 +55,10 @@ func (t traffic) exchanges(sender, receiver *server) int {
 // waiting for a back-off. One stalled server is enough only if the cluster works without it.
 func (r *recovery) retrying(stalled []*server) (sender, receiver *server) {
 	lasted := now() - r.traffic.since
+	// A storm of messages would reach the limit on work before the usual time is up.
+	isStorm := r.work().share() > 0.25
 	// A back-off that doubles is at most as long as the failures before it.
-	if lasted < max(25*r.unit, r.began+10*r.unit) {
+	if lasted < max(ifElse(isStorm, 0, 25*r.unit), r.began+10*r.unit) {
 		return nil, nil
 	}
 	members := r.those((*server).mustRun)
