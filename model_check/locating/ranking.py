@@ -72,7 +72,8 @@ class WeightedRun(NamedTuple):
     """Patterns for words that the name of the faulty function probably has."""
     slice: Slice = Slice()
     is_of_step: bool = False
-    """Whether the finding is a rule that one step breaks, and not a property of the whole run."""
+    """Whether the finding points to one step: by a rule that this step breaks, or by an event that
+    its run needs."""
 
 
 def step_weights(run: ClusterReplay, decisive: int) -> list[float]:

@@ -88,6 +88,18 @@ def _unsaved(what: str, statement: str, context: str = "") -> Effect:
 # Elections.
 _GRANTS = Effect("grants the vote", rf"{_assigns(_VOTE)}|grant\w*=true")
 _CLEARS = Effect("clears the vote", _assigns(_VOTE, f"(?={_NOTHING})"), window="between")
+_STANDS = Effect(
+    "stands for election, and does not seem to record its own vote",
+    _assigns(_TERM),
+    rf"\A(?![\s\S]*{_assigns(_VOTE)})",
+    name="elect|campaign|candid",
+)
+REFUSES = Effect(
+    "decides on a vote",
+    r"if.*(?:vote|up_?to_?date)",
+    window="any server",
+    name="request_?vote|vote_?req|pre_?vote$",
+)
 _COMPARES = Effect("compares the logs", name="up_?to_?date")
 _VOTES = [it._replace(window="any server") for it in (_COMPARES, _GRANTS._replace(context="grant"))]
 _TAKES_OFFICE = r"[._]\w*(?:become|to)_?leader\(", _assigns("state|role", r"(?=[\w.:'\"]*leader)")
@@ -118,6 +130,13 @@ ACKNOWLEDGES = Effect(
     "acknowledges the entries", r"success(?:,[\w.]+)*[=:]true", _PREVIOUS, "before restart"
 )
 COUNTED = _COUNTS._replace(window="earlier")
+GIVES_UP = Effect(
+    "handles a failed request",
+    "^(?:return|continue)$",
+    r"err!=nil\{\n(?:.*\n){0,4}(?:return|continue)$",
+    window="any server",
+    name="send|replic|append|exchange",
+)
 _COMMITS_ALONE = [it._replace(window="earlier", alone=_CHANGES_LOG) for it in (_MATCHES, _COUNTS)]
 _ALONE = [*_WINS_ALONE, *_COMMITS_ALONE]
 # Storage.
@@ -139,6 +158,7 @@ INSTALLS = Effect(
     "installs the snapshot",
     name="^(?!send|.*(?:reply|resp))(?:.*install_?snap|.*handle_?snap)|restore",
 )
+RESTORES = Effect("restores the state machine", window="any server", name="^restore")
 _TAKES = Effect("takes the snapshot", r"\.(?:get_?)?snapshot\(", "index|appl", "any server")
 TAKES = _TAKES, Effect(_TAKES.does, window="any server", name="(?:take|create|^)_?snap|compact")
 # Members.
@@ -195,7 +215,7 @@ _TOPICS = (
     Topic("StateMachineSafety", f"{_COMMITTING}|append|restor", [*_ALONE, _OBEYS, *_VOTES]),
     Topic("ELECT-.*", _ELECTING, [*_WINS, _TALLIES]),
     Topic("ElectionSafety", _ELECTING, [*_WINS_ALONE, _VOTES[1], *_WINS]),
-    Topic("VOTE-ONCE", "vote|append", [_CLEARS, _GRANTS]),
+    Topic("VOTE-ONCE", "vote|append", [_CLEARS, _STANDS, _GRANTS]),
     Topic(".*VOTE-UP-TO-DATE", "vote|append", [_COMPARES, _GRANTS]),
     Topic("VOTE-(REQUESTED|TRUTHFUL|GRANT-TERM|DURABLE)", "vote", [_GRANTS]),
     Topic("LEADER-.*|LeaderAppendOnly", "append|replic", [_APPENDS]),

@@ -8,9 +8,10 @@ change of the members points to the code that sets them, and not to the code tha
 from collections.abc import Iterator, Sequence, Set
 from dataclasses import dataclass
 
+from model_check.findings.stall import PROGRESS
 from model_check.locating import topics
 from model_check.locating.topics import Effect, topic_of
-from model_check.world.judges.effects import LOST_WRITE
+from model_check.world.judges.effects import LOST_WRITE, REPEATED_WRITE
 from model_check.world.judges.story import StoryEvent
 from model_check.world.sources import STALE_READ, RunFinding
 
@@ -35,8 +36,10 @@ class Story:
 
     def effects(self) -> Iterator[Effect]:
         """Yield the effects that may have caused the finding, the likeliest first."""
-        if SHORTENED in self.needs:  # or the run may have met these by chance
-            yield from self._of_snapshots_and_members()
+        if self.finding.rule == PROGRESS:
+            yield from self._of_stall()
+            return
+        yield from self.of_snapshots_and_members()
         yield from self._of_missing_entries()
         yield from self._of_elections()
         key = self.finding.signature.key
@@ -44,17 +47,45 @@ class Story:
         if not (key == "machines-differ" and "applied entries" in self.checks):
             yield from topic_of(self.finding.rule, key).effects
 
-    def _of_snapshots_and_members(self) -> Iterator[Effect]:
-        own = [it for it in self.events if self.server in (None, it.server)]
-        has_restored = any(it.what == "restore" for it in own)
+    def of_snapshots_and_members(self) -> Iterator[Effect]:
+        """Yield the effects of those events, unless the run may have met them by chance."""
+        if SHORTENED not in self.needs:
+            return
+        restoring = {it.server for it in self.events if it.what == "restore"}
+        has_restored = self.server in restoring or (self.server is None and bool(restoring))
         if self.finding.rule in _OF_MAJORITIES and "membership change" in self.needs:
             yield from topics.OF_RESTORED_MEMBERS if has_restored else ()
             yield topics.SETS_MEMBERS
-        if self.finding.rule.startswith(_OF_STATE_MACHINE):
-            if has_restored:
-                yield topics.INSTALLS
-            if has_restored or any((it.what, it.key) == ("call", "snapshot") for it in own):
-                yield from topics.TAKES
+        if not self.finding.rule.startswith(_OF_STATE_MACHINE):
+            return
+        own = (it for it in self.events if self.server in (None, it.server))
+        if restoring and self.finding.signature.key in ("machines-differ", REPEATED_WRITE):
+            yield topics.RESTORES
+        if has_restored:
+            yield from (topics.INSTALLS, *topics.TAKES)
+        # Of two servers that differ, either may be the wrong one.
+        elif self.finding.rule.startswith("StateMachine") and self._other_server in restoring:
+            yield from (topics.INSTALLS._replace(window="earlier"), *topics.TAKES)
+        elif any((it.what, it.key) == ("call", "snapshot") for it in own):
+            yield from topics.TAKES
+
+    @property
+    def _other_server(self) -> int | None:
+        return next((it.server for it in self.finding.moments[-2:-1]), None)
+
+    def _of_stall(self) -> Iterator[Effect]:
+        finding = self.finding
+        if finding.signature.key == "behind":
+            # A server that lags since its restart may have forgotten acknowledged entries.
+            has_restarted = any(
+                (it.what, it.server) == ("restart", self.server) for it in self.events
+            )
+            if has_restarted and "lost write" in self.needs:
+                yield topics.SYNCS
+            if "in vain" not in finding.summary:  # the leader has stopped sending
+                yield topics.GIVES_UP
+        elif any(it.what == "candidate" for it in finding.moments):
+            yield topics.REFUSES
 
     def _of_missing_entries(self) -> Iterator[Effect]:
         finding = self.finding

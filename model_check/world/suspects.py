@@ -21,7 +21,7 @@ from model_check.findings.stall import PROGRESS
 from model_check.locating.contrast import PassingRun, RunContrast, Silence
 from model_check.locating.ranking import WeightedRun
 from model_check.locating.slicing import ProbedStep, Slice, Span, windows
-from model_check.locating.topics import SYNCS, topic_of
+from model_check.locating.topics import Effect, topic_of
 from model_check.world.explained_runs import ExplainedRun
 from model_check.world.judges.story import StoryEvent
 from model_check.world.sources import STALE_READ, RunFinding
@@ -61,20 +61,19 @@ def weighted_run(
     *earlier, last = (Span(it.server or it.subject, it.time) for it in finding.moments)
     events = [it for it in events if it.time <= finding.time]
     previous = (earlier or [last])[-1]
+    story = Story(
+        finding=finding,
+        server=last.server,
+        earlier=previous.until,
+        needs=needs,
+        events=events,
+        checks=checks,
+    )
+    effects: Sequence[Effect] = [*story.effects()]
     if changes := [it for it in finding.moments if it.what == "changed-log"]:
         effects = topic_of("RESTART-LOG").effects
         last = Span(changes[0].server, changes[0].time)
         events = [it for it in events if it.time <= last.until]
-    else:
-        story = Story(
-            finding=finding,
-            server=last.server,
-            earlier=previous.until,
-            needs=needs,
-            events=events,
-            checks=checks,
-        )
-        effects = [*story.effects()]
     restarts = (it.time for it in events if (it.what, it.server) == ("restart", last.server))
     restart = max(restarts, default=inf)
     since = min((it.until for it in earlier if it.server == last.server), default=inf)
@@ -85,9 +84,6 @@ def weighted_run(
     if finding.rule == PROGRESS:
         heavy = []  # its last steps only show what the servers do instead of progress
         words += ["elect|campaign"] * any(it.what == "candidate" for it in finding.moments)
-        # A server that lags since its restart may have forgotten entries that it had acknowledged.
-        is_behind = finding.signature.key == "behind" and restart < inf
-        effects = [SYNCS] * (is_behind and "lost write" in needs)
     elif changes or finding.rule.startswith(("RESTART-", "StateMachine")):
         life = Span(last.server, after=nextafter(restart, 0)).numbers_in(steps)
         heavy += ((number, 1) for number in life[-STARTING_STEPS:])
@@ -96,7 +92,8 @@ def weighted_run(
     spectra = [step.blocks for step in steps]
     description = f"{finding.rule} {finding.summary}"
     run = Slice(effects, steps, windows(last, previous, since, restart))
-    return WeightedRun(spectra, weights, description, words, run, is_of_step=finding.rule.isupper())
+    is_of_step = finding.rule.isupper() or any(story.of_snapshots_and_members())
+    return WeightedRun(spectra, weights, description, words, run, is_of_step)
 
 
 def run_contrast(

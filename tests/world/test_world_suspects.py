@@ -33,6 +33,9 @@ CODE = {
     "hasLease": "work()",
     "follow": "reply.Success = args.PrevIndex == last; reply.Success = true",
     "load": "r.members = stored",
+    "restore": "work()",
+    "refuseVoteRequest": "if r.votedFor != 0 { return }",
+    "startElection": "r.term++",
     "takeSnapshot": "meta := Meta{Members: r.members}",
 }
 SOURCE = "package raft\n" + "".join(f"func {it}() {{\n\t{CODE[it]}\n}}\n" for it in CODE)
@@ -41,7 +44,7 @@ TABLE = ProbeTable(
 )
 STEPS = [
     ProbedStep(t=1, server=2, blocks=frozenset({0, 2, 7})),
-    ProbedStep(t=10, server=1, blocks=frozenset({1, 3, 4, 8, 13, 14, 15})),
+    ProbedStep(t=10, server=1, blocks=frozenset({1, 3, 4, 8, 13, 14, 15, 16, 17, 18})),
     ProbedStep(t=30, server=1, blocks=frozenset({5, 6, 9, 10, 11, 12})),
 ]
 RESTART = StoryEvent(20, "fault", "server 1 restarts", what="restart", server=1)
@@ -106,6 +109,19 @@ def test_an_entry_that_a_power_loss_has_taken_points_to_its_acknowledgement():
 def test_a_wrong_majority_after_a_change_points_to_the_source_of_the_members(what, first):
     needs = {SHORTENED, "membership change"}
     assert names("LeaderCompleteness", "", [RESTART._replace(what=what)], needs)[0] == first
+
+
+def test_a_server_that_votes_for_a_rival_may_not_have_recorded_its_own_vote():
+    assert names("VOTE-ONCE")[0] == "startElection"
+
+
+def test_machines_that_differ_after_a_snapshot_point_to_its_restoration():
+    events = [RESTART._replace(what="restore", server=2)]
+    assert names("StateMachineSafety", "machines-differ", events, {SHORTENED})[0] == "restore"
+
+
+def test_a_stall_of_candidates_points_to_the_refusal():
+    assert names("Progress", "no-commit", earlier="candidate") == ["refuseVoteRequest"]
 
 
 def test_logs_that_the_checks_have_compared_are_not_suspected():

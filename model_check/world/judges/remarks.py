@@ -72,7 +72,7 @@ def _last_states(states: StateJudge, stall: RunFinding) -> Iterator[Moment]:
     for life in lives:
         if life.server == stall.server or life.role == "leader":
             remark = Moment(stall.time, stall.line, None, _state_text(life), subject=life.server)
-            yield remark._replace(what="candidate") if life.role == "candidate" else remark
+            yield remark._replace(what="candidate") if life.role.endswith("candidate") else remark
     if lives and all(life.role == "follower" for life in lives):
         text = "all servers are followers: none stands for election"
         yield Moment(stall.time, stall.line, None, text)
