@@ -5,10 +5,15 @@ import pytest
 
 from model_check.kernel.engine import storage
 from model_check.kernel.engine.buffers import shape_of, worker_buffers
-from model_check.kernel.engine.compiled import Int32s
+from model_check.kernel.engine.compiled import INTERPRETER, Int32s
 from model_check.kernel.engine.rows import hash_row
 from model_check.kernel.engine.storage import StatePartition
 from model_check.kernel.engine.symmetry import RenamingGroup
+
+
+@pytest.fixture(autouse=True, params=["compiled", "interpreted"])
+def _in_both_ways(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(INTERPRETER, "is_used", request.param == "interpreted")
 
 
 def offer(partition: StatePartition, rows: Int32s, hashed: int | None = None) -> bool:

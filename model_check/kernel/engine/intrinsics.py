@@ -77,7 +77,7 @@ def equal_bytes(array: UInt8s, at: Bits, byte: Bits) -> Bits:
     lanes = array.data[at : at + _LANES].tobytes()
     bits = 0
     lane = -1
-    while (lane := lanes.find(byte, lane + 1)) >= 0:
+    while (lane := lanes.find(int(byte), lane + 1)) >= 0:
         bits |= 1 << lane
     return np.uint64(bits)
 

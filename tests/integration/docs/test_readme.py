@@ -42,6 +42,7 @@ def test_the_counterexample_is_found_without_compiling(tmp_path):
         assert each.problem(done) == ""
     assert "broken.py:is_up_to_date" in each.command
     assert not list(cache.rglob("*.nbc"))
+    assert "in 79,960 states" in done.stdout  # as in compiled code, and in the reference engine
 
 
 def test_the_commands_print_what_is_shown(tmp_path):
