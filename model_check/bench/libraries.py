@@ -1,17 +1,19 @@
-"""Times a whole ``conform --depth quick``: of a library, beside another installation, or of a
-project around a Linux program, beside the example of that kind."""
+"""Times a whole ``conform --depth quick`` of a library or a project, beside another installation.
+Without one, a project is timed beside the example of a Linux program."""
 
 import json
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import chdir, suppress
 from itertools import product
+from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
 import psutil
 
 from model_check.bench.installations import BenchFailed, TimedProcess, timed
+from model_check.building.projects.file import PROJECT_FILE
 from model_check.output.answer import Table
 from model_check.output.report import Duration, ReportPart
 
@@ -23,8 +25,8 @@ class QuickCheck(ReportPart, frozen=True, kw_only=True):
     """The cost of checking one library on one seed: for this installation, then for the other."""
 
     library: str
-    """A library's name, or the directory of a project around a program. For a project, the other
-    check is that of the example."""
+    """A library's name, or the directory of a project. For a project without `--against`, the other
+    check is that of the example of a program."""
     seed: int
     processor_seconds: Sequence[Duration]
     """The time of all processes, without builds."""
@@ -34,22 +36,29 @@ class QuickCheck(ReportPart, frozen=True, kw_only=True):
     """The number of runs in virtual time; 0 for a stepped Raft."""
 
 
-def measure_libraries(
+def measure_checks(
     commands: Sequence[Sequence[str]],
-    libraries: Sequence[str],
+    names: Sequence[str],
     seeds: Sequence[int],
     on_progress: Callable[[str], None],
 ) -> Iterator[QuickCheck]:
-    """Yield the cost of each library and seed. The installations take turns, so that a change in
-    the machine's speed affects all alike.
+    """Yield the cost of each library or project, and seed. The installations take turns, so that a
+    change in the machine's speed affects all alike.
 
     Raises:
         BenchFailed: if a check ends without a verdict.
     """
-    for library, seed in product(libraries, seeds):
-        on_progress(f"{library}, seed {seed}")
-        costs = [_cost(command, seed, f"--library={library}") for command in commands]
-        yield _check(library, seed, costs)
+    for name, seed in product(names, seeds):
+        on_progress(f"{name}, seed {seed}")
+        naming = () if is_project(name) else (f"--library={name}",)
+        with chdir(name if is_project(name) else "."):
+            costs = [_cost(command, seed, *naming) for command in commands]
+        yield _check(name, seed, costs)
+
+
+def is_project(name: str) -> bool:
+    """Return whether ``name`` is the directory of a project."""
+    return Path(name, PROJECT_FILE).exists()
 
 
 def measure_program(
@@ -127,22 +136,25 @@ def _memory_of_children() -> int:
 
 
 def checks_table(checks: Sequence[QuickCheck]) -> Table:
-    """Return a table of the checks, with the ratio of this installation's time to the other's."""
+    """Return a table of the checks, with the ratios of this installation's figures to the other's.
+    Checks in virtual time may differ in their numbers of runs, so their pace is compared too."""
+    header = ["checked", "seed", "processor seconds", "the other's", "ratio", "memory"]
     has_runs = any(any(check.runs) for check in checks)
-    header = [
-        "checked",
-        "seed",
-        "processor seconds",
-        "the other's",
-        "ratio",
-        "memory",
-        *(["runs a minute"] if has_runs else []),
-    ]
+    if has_runs:
+        header += "runs a processor second", "the other's", "ratio"
     rows: list[Sequence[str]] = []
     for check in checks:
-        own, other = check.processor_seconds
-        times = f"{own:.0f}", f"{other:.0f}", f"{own / other:.2f}" if other else ""
         memory = f"{check.memory_bytes[0] >> 20} MiB"
-        pace = 60 * sum(check.runs[:1]) / (own or 1)
-        rows.append([check.library, str(check.seed), *times, memory, *[f"{pace:.0f}"] * has_runs])
+        row = [check.library, str(check.seed), *_compared(check.processor_seconds, ".0f"), memory]
+        if has_runs:
+            pairs = zip(check.runs, check.processor_seconds, strict=True)
+            paces = [runs / (seconds or 1) for runs, seconds in pairs]
+            row += _compared(paces, ".3g") if all(paces) else ("", "", "")
+        rows.append(row)
     return Table(header, rows)
+
+
+def _compared(figures: Sequence[float], form: str) -> tuple[str, str, str]:
+    """Return the texts of two figures, and of their ratio."""
+    own, other = figures
+    return f"{own:{form}}", f"{other:{form}}", f"{own / other:.2f}" if other else ""

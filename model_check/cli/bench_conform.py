@@ -12,7 +12,7 @@ from tempfile import TemporaryDirectory
 import click
 
 from model_check.bench.findings import findings_table, measure_findings
-from model_check.bench.libraries import checks_table, measure_libraries, measure_program
+from model_check.bench.libraries import checks_table, is_project, measure_checks, measure_program
 from model_check.bench.real_bugs.corpus import select_bugs
 from model_check.bench.real_bugs.measure import BugResult, measure_bugs, measured_by
 from model_check.bench.real_bugs.project import OwnAdapter, compare_speeds
@@ -77,8 +77,9 @@ def conform_command(
     the known bugs of a release, COMMIT a bug of bench bugs --list, and LIBRARY both kinds. Each
     release or commit takes a build, and up to twice --seconds for each seed.
 
-    With libraries and --against, both installations run conform --depth quick in turns instead.
-    DIR times the project of a Linux program beside the example of adapter new --program.
+    With --against, both installations run conform --depth quick in turns instead, on libraries or
+    on the projects in DIR. For goroutines and programs, it compares the runs in a processor second.
+    A DIR alone is timed beside the example of adapter new --program.
 
     Exit codes: 0 measured; 2 usage, or it could not be measured; 4 interrupted, or an adapter
     failed during a search.
@@ -88,16 +89,15 @@ def conform_command(
     if times_finding:
         refuse(given("seconds"), "does not apply to --finding")
         return _bench_findings(commands, names, seeds, json_path)
-    is_project = len(names) == 1 and Path(names[0], "raft-ref.toml").exists()
-    if is_project:
-        refuse(given("against", "seconds"), f"does not apply to {names[0]}")
+    if len(commands) > 1:
+        refuse(given("seconds"), "does not apply to the whole checks of --against")
+        _require_libraries([name for name in names if not is_project(name)])
+        with measuring() as on_progress:
+            checks = [*measure_checks(commands, names, sorted({*seeds}), on_progress)]
+    elif len(names) == 1 and is_project(names[0]):
+        refuse(given("seconds"), f"does not apply to {names[0]}")
         with measuring() as on_progress:
             checks = [*measure_program(commands[0], names[0], seeds, on_progress)]
-    elif len(commands) > 1:
-        refuse(given("seconds"), "does not apply to the whole checks of --against")
-        _require_libraries(names)
-        with measuring() as on_progress:
-            checks = [*measure_libraries(commands, names, sorted({*seeds}), on_progress)]
     else:
         return bench_searches(names, sorted({*seeds}), seconds, json_path)
     is_stdout_free = write_json(ConformBenchReport(budget=0, checks=checks), json_path)
@@ -113,7 +113,7 @@ def _bench_findings(
     json_path: Path | None,
 ) -> int:
     for project in projects:
-        if not Path(project, "raft-ref.toml").exists():
+        if not is_project(project):
             raise click.UsageError(f"--finding needs projects, but {project} has no raft-ref.toml")
     with measuring() as on_progress:
         costs = [*measure_findings(commands, projects, sorted({*seeds}), on_progress)]

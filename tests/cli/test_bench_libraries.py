@@ -76,4 +76,19 @@ def test_a_project_is_timed_beside_the_example_of_a_program(tmp_path, monkeypatc
         *((True, word) for word in ("--budget=0.1s", "--json=-")),
         *((False, word) for word in ("--program", "--budget=0.1s", "--json=-")),
     ]
-    assert re.search(r"MiB\W+70\b", capsys.readouterr().out)
+    assert re.search(r"MiB\W+1\.17\W+1\.17\W+1\.00", capsys.readouterr().out)
+
+
+def test_two_installations_are_compared_by_their_runs_in_a_project(tmp_path, monkeypatch, capsys):
+    (tmp_path / "raft-ref.toml").touch()
+
+    def conform(words):
+        assert Path.cwd() == tmp_path
+        assert not any(word.startswith("--library") for word in words)
+        runs, seconds = (80, 40) if words[0] == "old" else (300, 60)
+        report = json.dumps({"command": "conform threads", "runs": runs})
+        return TimedProcess(0, report.encode(), "", 1, seconds)
+
+    monkeypatch.setattr(libraries, "timed", conform)
+    assert run(["bench", "conform", str(tmp_path), "--against=old", "--seed=1"]) == 0
+    assert re.search(r"60\W+40\W+1\.50\W.*MiB\W+5\W+2\W+2\.50", capsys.readouterr().out)

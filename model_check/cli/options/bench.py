@@ -1,5 +1,6 @@
 """The option ``--against`` of the benchmarks, and their progress and errors."""
 
+import os
 import shlex
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
@@ -19,9 +20,12 @@ against_option = click.option(
 def installations(against: str | None) -> list[Sequence[str]]:
     """The command of this installation, and that of ``--against`` if it was given."""
     try:
-        return [THIS, *filter(None, [shlex.split(against or "")])]
+        other = shlex.split(against or "")
     except ValueError as error:
         raise click.BadParameter(str(error), param_hint="--against") from None
+    if other and os.path.dirname(other[0]) and os.path.exists(other[0]):
+        other[0] = os.path.abspath(other[0])  # a project is checked in its own directory
+    return [THIS, other] if other else [THIS]
 
 
 @contextmanager
