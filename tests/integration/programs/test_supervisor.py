@@ -90,6 +90,29 @@ def test_time_is_virtual_even_in_a_loop_that_waits_for_it(supervised):
     assert supervised(*program).lines == ["60.5"]
 
 
+@pytest.mark.parametrize(("disk_model", "stops"), [(3, 0), (2, 200)])
+def test_the_time_of_day_stops_only_an_old_run(harness, tmp_path, monkeypatch, disk_model, stops):
+    monkeypatch.setenv("RAFT_REF_LOG_CALLS", "1")
+    reads = python("""
+        import ctypes, time
+        libc, day, seconds = ctypes.CDLL(None), (ctypes.c_long * 2)(), ctypes.c_long()
+        libc.time.restype = ctypes.c_long
+        time.sleep(0.3)
+        print("begin")
+        before = time.time_ns() // 1000
+        for _ in range(100):
+            assert libc.gettimeofday(day, None) == 0
+            assert libc.time(ctypes.byref(seconds)) == seconds.value == day[0]
+        assert before <= day[0] * 10**6 + day[1] <= time.time_ns() // 1000
+        print("end")
+        """)
+    model = replace(harness, disk_model=disk_model)
+    manner = RunManner(is_calm=True, is_detailed=True)
+    run = run_and_check(model, 0, tmp_path, frozenset(), {"command": json.dumps(reads)}, manner)
+    calls = re.search(r"(?s)\] begin(.*)\] end", run.files["harness"].read_text())[1]
+    assert len(re.findall(r": (?:gettimeofday|time)\[", calls)) == stops
+
+
 def test_time_passes_for_others_in_an_endless_loop_of_calls(supervised):
     program = python("""
         import os, threading

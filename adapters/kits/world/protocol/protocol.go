@@ -68,6 +68,8 @@ type Setup struct {
 	SnapshotThreshold int
 	// ClockOffset is the sum of the steps of this server's time of day.
 	ClockOffset time.Duration
+	// IsOldRun repeats a run that 0.8.0 has saved, in which gettimeofday and time stop a program.
+	IsOldRun bool `json:",omitempty"`
 }
 
 // A Report goes from a server to the world. It has one of its fields.

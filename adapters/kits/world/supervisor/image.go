@@ -25,6 +25,8 @@ const (
 	page = 4096
 	// injector and clockReader are the addresses of injectorCode and clockCode.
 	injector, clockReader = 0x70000, 0x70020
+	// dayReader and secondsReader are those of dayCode and secondsCode.
+	dayReader, secondsReader = 0x70100, 0x70140
 	// clocks has the monotonic time and the time of day in nanoseconds, and clockReadings counts the readings.
 	clocks, clockReadings = 0x71000, 0x71010
 	// zeros stays empty, and scratch takes the arguments of injected calls.
@@ -52,6 +54,18 @@ const (
 		"\x48\x89\x06\x48\x89\x56\x08\x31\xc0" + // mov [rsi], rax; mov [rsi+8], rdx; xor eax, eax
 		"\x80\x3c\x25\x10\x10\x07\x00\x00\x75\x07" + // cmp byte [clockReadings], 0; jne to the ret
 		"\xb8\xe4\x00\x00\x00" + systemCall + "\xc3" // mov eax, clock_gettime; syscall; ret
+	// readsRealTime lets clockCode store the time of day at the address in rsi.
+	readsRealTime = "\x31\xff\xb8\x20\x00\x07\x00\xff\xd0" // xor edi, edi; mov eax, clockReader; call rax
+	// dayCode is gettimeofday. It makes the call only if it is asked for the time zone, or for nothing.
+	dayCode = "\x48\x85\xf6\x75\x26\x48\x85\xff\x74\x21" + // test rsi, rsi; jnz to the call; test rdi, rdi; jz to the call
+		"\x48\x89\xfe" + readsRealTime + // mov rsi, rdi
+		"\x48\x8b\x46\x08\x31\xd2\xb9\xe8\x03\x00\x00\x48\xf7\xf1" + // mov rax, [rsi+8]; xor edx, edx; mov ecx, 1000; div rcx
+		"\x48\x89\x46\x08\x31\xc0\xc3" + // mov [rsi+8], rax; xor eax, eax; ret
+		"\xb8\x60\x00\x00\x00" + systemCall + "\xc3" // mov eax, gettimeofday; syscall; ret
+	// secondsCode is time.
+	secondsCode = "\x57\x50\x50\x48\x89\xe6" + readsRealTime + // push rdi; push rax; push rax; mov rsi, rsp
+		"\x58\x59\x5f" + // pop rax; pop rcx; pop rdi
+		"\x48\x85\xff\x74\x03\x48\x89\x07\xc3" // test rdi, rdi; jz to the ret; mov [rdi], rax; ret
 )
 
 // filter returns the seccomp filter, which stops a thread at each call that is not direct.
@@ -137,6 +151,8 @@ func (t *thread) prepareImage() {
 	t.hasImage, t.published = true, [2]int64{}
 	t.poke(injector, []byte(injectorCode))
 	t.poke(clockReader, []byte(clockCode))
+	t.poke(dayReader, []byte(dayCode))
+	t.poke(secondsReader, []byte(secondsCode))
 	// The auxiliary vector has pairs of a type and a value, of 8 bytes each; see getauxval(3).
 	for pair := range slices.Chunk([]byte(t.proc("auxv")), 16) {
 		switch address := order.Uint64(pair[8:]); order.Uint64(pair) {
@@ -153,13 +169,18 @@ func (t *thread) patchVDSO(address uint64) {
 	image := make([]byte, 4*page)
 	library := must(elf.NewFile(bytes.NewReader(image[:t.transfer(readsMemory, address, image)])))
 	moveToEAX := func(value uint64) []byte { return binary.LittleEndian.AppendUint32([]byte{0xb8}, uint32(value)) }
+	jumpTo := func(code uint64) []byte { return append(moveToEAX(code), "\xff\xe0"...) } // jmp rax
 	for _, symbol := range must(library.DynamicSymbols()) {
-		switch name, _ := strings.CutPrefix(symbol.Name, "__vdso_"); name {
-		case "clock_gettime":
-			t.patch(address+symbol.Value, append(moveToEAX(clockReader), "\xff\xe0"...)) // jmp rax
-		case "gettimeofday", "time", "getcpu":
+		switch name, _ := strings.CutPrefix(symbol.Name, "__vdso_"); {
+		case name == "clock_gettime":
+			t.patch(address+symbol.Value, jumpTo(clockReader))
+		case name == "gettimeofday" && !setup.IsOldRun:
+			t.patch(address+symbol.Value, jumpTo(dayReader))
+		case name == "time" && !setup.IsOldRun:
+			t.patch(address+symbol.Value, jumpTo(secondsReader))
+		case name == "gettimeofday", name == "time", name == "getcpu":
 			t.patch(address+symbol.Value, append(moveToEAX(numberOf(name)), systemCall+"\xc3"...)) // ret
-		case "getrandom":
+		case name == "getrandom":
 			t.patch(address+symbol.Value, []byte("\x6a\xda\x58\xc3")) // push -ENOSYS; pop rax; ret
 		}
 	}

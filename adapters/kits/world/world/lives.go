@@ -141,9 +141,13 @@ var environment = sync.OnceValue(func() []string {
 	return slices.Clip(append(inherited, "GOGC=off", "TZ=UTC"))
 })
 
+// isOldRun reports whether 0.8.0 or an earlier release has saved this run.
+func isOldRun() bool { return slices.Contains([]int64{1, 2}, steering.Number("DISK_MODEL")) }
+
 // launch starts a process of the adapter, which first reads the setup.
 func (w *world) launch(options link.Options, setup protocol.Setup) *link.Process {
 	setup.Options, setup.SnapshotThreshold = w.options, w.settings.SnapshotThreshold
+	setup.IsOldRun = isOldRun()
 	options.Start[link.Server] = []byte(asJSON(setup))
 	process, err := link.Start(options)
 	if err != nil {
@@ -254,7 +258,7 @@ func (w *world) start(s *server) {
 		Seed: seed, Sync: syncTime, Order: w.orderAt(s), ReordersNames: w.DiskFaults&protocol.ReorderedWrites != 0,
 		// DISK_MODEL selects the disk of an older release, for the runs that it has saved.
 		IsBarePOSIX: w.BarePOSIX, IsFirstModel: steering.Number("DISK_MODEL") == 1,
-		IsLenient: slices.Contains([]int64{1, 2}, steering.Number("DISK_MODEL")),
+		IsLenient: isOldRun(),
 	})
 	steering.Record("up", fmt.Sprintf(`"server":%d,"life":%d,"voter":%t,"async_disk":true,"stored_until":%d`,
 		s.id, w.starts, slices.Contains(w.Members, s.id), s.storedUntil))
