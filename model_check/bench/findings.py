@@ -27,7 +27,8 @@ class FindingCost(ReportPart, frozen=True, kw_only=True):
     project: str
     seed: int
     processor_seconds: Sequence[Duration]
-    """The time of all processes from the first sight of the finding, with a build with probes."""
+    """The time of all processes from the first sight of the finding, with a build with probes.
+    Empty, like `steps`, if an installation has missed the bug."""
     steps: Sequence[int]
     """The length of the whole story."""
 
@@ -41,16 +42,18 @@ def measure_findings(
     """Yield the cost for each project and seed. The installations take turns.
 
     Raises:
-        BenchFailed: if a check finds nothing.
+        BenchFailed: if a check neither passes nor has such a finding.
     """
     for project, seed in product(projects, seeds):
         on_progress(f"{project}, seed {seed}")
-        seconds, steps = zip(*(_cost(it, project, seed) for it in commands), strict=True)
+        costs = [cost for it in commands if (cost := _cost(it, project, seed))]
+        seconds, steps = zip(*costs, strict=True) if len(costs) == len(commands) else ((), ())
         yield FindingCost(project=project, seed=seed, processor_seconds=seconds, steps=steps)
 
 
-def _cost(command: Sequence[str], project: str, seed: int) -> tuple[float, int]:
-    """Return the processor seconds after the first finding, and the steps of its story."""
+def _cost(command: Sequence[str], project: str, seed: int) -> tuple[float, int] | None:
+    """Return the processor seconds after the first finding, and the steps of its story. Return None
+    for a check that passes."""
     options = "--depth=quick", "--stop-at-first", "--workers=1", f"--seed={seed}", "--json=-"
     words = *command, "conform", *options
     before = None
@@ -64,6 +67,8 @@ def _cost(command: Sequence[str], project: str, seed: int) -> tuple[float, int]:
                 for line in check.stderr or ():
                     if before is None and line.startswith(_SIGHTING):
                         before = _seconds_of_children()
+        if check.returncode == 0:
+            return None
         report.seek(0)
         with suppress(ValueError, LookupError):
             steps = json.load(report)["causes"][0]["steps"]
@@ -86,16 +91,20 @@ def _seconds_of_children() -> float:
 
 def findings_table(costs: Sequence[FindingCost]) -> Table:
     """Return a table of the costs and their sums, with the ratio to the other installation."""
-    named = [(it.project, str(it.seed), it.processor_seconds, it.steps) for it in costs]
-    all_seconds = [*map(sum, zip(*(it.processor_seconds for it in costs), strict=True))]
-    all_steps = [*map(sum, zip(*(it.steps for it in costs), strict=True))]
-    rows = []
-    for project, seed, seconds, steps in [*named, ("all", "", all_seconds, all_steps)]:
-        row = [project, seed, f"{seconds[0]:.1f}", str(steps[0])]
-        if other := seconds[1:]:
-            ratio = f"{seconds[0] / other[0]:.2f}" if other[0] else ""
-            row += [f"{other[0]:.1f}", str(steps[1]), ratio]
-        rows.append(row)
+    found = [it for it in costs if it.steps]
+    seconds = [*map(sum, zip(*(it.processor_seconds for it in found), strict=True))]
+    steps = [*map(sum, zip(*(it.steps for it in found), strict=True))]
     header = ["project", "seed", "processor seconds", "steps"]
-    header += ["the other's seconds", "its steps", "ratio"] * (len(all_seconds) > 1)
-    return Table(header, rows)
+    header += ["the other's seconds", "its steps", "ratio"] * (len(seconds) > 1)
+    rows = [[it.project, str(it.seed), *_cells(it.processor_seconds, it.steps)] for it in costs]
+    rows.append(["all", "", *_cells(seconds, steps)])
+    return Table(header, [row + [""] * (len(header) - len(row)) for row in rows])
+
+
+def _cells(seconds: Sequence[float], steps: Sequence[int]) -> list[str]:
+    cells = []
+    for time, length in zip(seconds, steps, strict=True):
+        cells += [f"{time:.1f}", str(length)]
+    if any(seconds[1:]):
+        cells.append(f"{seconds[0] / seconds[1]:.2f}")
+    return cells or ["bug missed"]

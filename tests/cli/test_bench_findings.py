@@ -13,13 +13,10 @@ from model_check.cli.options import bench
 pytestmark = pytest.mark.expensive
 
 
-def installation(steps, says="found a violation of Progress"):
+def installation(steps, says="found a violation of Progress", code=1):
     report = json.dumps({"causes": [{"steps": ["a step"] * steps}]})
-    return [
-        sys.executable,
-        "-c",
-        f"import sys; print({says!r}, file=sys.stderr); print({report!r})",
-    ]
+    lines = f"print({says!r}, file=sys.stderr)", f"print({report!r})", f"sys.exit({code})"
+    return [sys.executable, "-c", "; ".join(["import sys", *lines])]
 
 
 @pytest.fixture
@@ -40,11 +37,19 @@ def test_only_the_time_after_the_first_sight_counts(words, tmp_path, monkeypatch
 
 @pytest.mark.parametrize(
     ("other", "complaint"),
-    [(installation(1, says="conforms"), "gave no finding"), (["./nothing"], "cannot start")],
+    [
+        (installation(1, says="inconclusive", code=4), "gave no finding"),
+        (["./nothing"], "cannot start"),
+    ],
 )
 def test_a_check_without_a_finding_has_no_time(other, complaint, words, capsys):
     assert run([*words, "--against", shlex.join(other)]) == 2
     assert complaint in capsys.readouterr().err
+
+
+def test_a_missed_bug_counts_for_neither_installation(words, capsys):
+    assert run([*words, "--against", shlex.join(installation(0, says="", code=0))]) == 0
+    assert "bug missed" in capsys.readouterr().out
 
 
 def test_a_library_is_refused(words, capsys):
