@@ -112,6 +112,9 @@ class _Shortener:
             self._cut_end()
             self._lighten_loads()
             self._start_later(first_fault, _last_faults(self._schedule))
+            is_halved = 2 * len(self._schedule.faults) < len(schedule_of(self.confirmed).faults)
+            if is_halved and attempts.patience and needs_patience(self._best):
+                self._confirm()  # an interrupt would lose much
             self._remove_items()
             attempts.limit = attempts.runs + 1
             self._start_later(first_fault, self._schedule.faults[:1])
