@@ -196,7 +196,7 @@ def reductions_for[S: Hashable, E: Hashable, O: Hashable, M: Hashable, Q: Hashab
 
 
 # --- the engines ---------------------------------------------------------------------------------
-# Each imports its code when it runs: numba takes a second, and a browser has no psutil.
+# Each imports its code when it runs: that takes time, and a browser has no psutil.
 
 
 class Engine(Protocol):
@@ -255,7 +255,7 @@ def _compiled[S: Hashable, E: Hashable, O: Hashable, M: Hashable](
     means: Means,
     on_progress: Callable[[Figures], None],
 ) -> Exploration[E, M]:
-    with interrupts_deferred():  # numba cannot be imported again after an interrupted import
+    with interrupts_deferred():  # numpy cannot be imported again after an interrupted import
         from model_check.kernel.engine import explorer
 
     return _with_options(partial(explorer.explore, system, budget, on_progress=on_progress), means)

@@ -14,7 +14,8 @@ from model_check.cli.main import main, run
 from model_check.conform.answer.stepped.play import play_summary
 from model_check.explain.exploration import warnings
 from model_check.kernel.engine import compiling, explorer, prepared
-from model_check.kernel.engine.compiled import FUNCTIONS, INTERPRETER, compiled
+from model_check.kernel.engine.compiled import INTERPRETER, compiled
+from model_check.kernel.engine.machine_code import DISPATCHERS
 from model_check.kernel.engine.symmetry import RenamingGroup
 from model_check.kernel.explore import COMPILING, Budget
 from model_check.raft.bounds import Bounds
@@ -203,9 +204,14 @@ def test_what_is_compiled_is_not_compiled_again(monkeypatch: pytest.MonkeyPatch)
 def test_nothing_is_compiled_while_exploring(network: str) -> None:
     setup = Setup(bounds=Bounds(max_log=0, restarts=True), network=network)  # type: ignore[arg-type] # one of them
     prepared.prepare(Deadline())
-    before = {each.__name__: dict(each.stats.cache_misses) for each in FUNCTIONS}
+
+    def compilations() -> int:
+        return sum(sum(each.stats.cache_misses.values()) for each in DISPATCHERS.values())
+
+    before = compilations()
     check(setup, Budget(max_states=300), Means(workers=2))
-    assert before == {each.__name__: dict(each.stats.cache_misses) for each in FUNCTIONS}
+    assert len(DISPATCHERS) > 1
+    assert compilations() == before
 
 
 def test_what_was_compiled_from_other_sources_is_removed(
@@ -235,9 +241,8 @@ def test_functions_are_compiled_where_nothing_can_be_kept(monkeypatch: pytest.Mo
         return 2 * number
 
     monkeypatch.setattr(INTERPRETER, "is_used", False)
-    function = compiled(double)
-    kept = FUNCTIONS.pop().stats.cache_path
-    assert function(21) == 42
+    assert compiled(double)(21) == 42
+    kept = DISPATCHERS.pop(double).stats.cache_path
     assert "raft-ref-" in kept
     assert list(Path(kept).glob("*.nbi"))
 

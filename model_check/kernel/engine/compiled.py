@@ -1,25 +1,22 @@
-"""The Numba decorators of the compiled search engine, and the integer helpers that its loops share.
+"""The decorators of the compiled search engine, and the integer helpers that its loops share.
 
 Every inner loop of this package is marked `compiled` or `inlined`, and so gets the same options: no
 GIL, no reference counts, and a cache on disk. All arithmetic is on 64-bit integers.
 
 The loops are also valid Python, with the same results. A small search is over long before Numba has
-compiled them, so until then the `INTERPRETER` runs them.
+compiled them, so until then the `INTERPRETER` runs them. Even to import Numba takes half a second,
+so the decorators only note what `machine_code` will pass to it.
 """
 
-import atexit
-import os
-import shutil
-import tempfile
 from collections.abc import Callable
 from dataclasses import dataclass
-from functools import wraps
-from typing import Any, Protocol, cast
+from functools import cache, wraps
+from typing import Any, NamedTuple
 
-import numba
 import numpy as np
 import numpy.typing as npt
-from numba.extending import overload, register_jitable
+
+from model_check.support.deadline import interrupts_deferred
 
 type Int32s = npt.NDArray[np.int32]
 type Int64s = npt.NDArray[np.int64]
@@ -30,15 +27,22 @@ type UInt64s = npt.NDArray[np.uint64]
 type Bits = np.uint64
 """An unsigned 64-bit number. An operation on one of these and a signed number gives a float."""
 
-# These constants are numpy integers, since numba compiles a function anew for each plain integer
-# constant that is passed to it.
-UNKNOWN = cast(int, np.int64(-1))
+UNKNOWN = -1
 """Marks an entry of a table that has not been computed."""
-ZERO = cast(int, np.int64(0))
 ONE = np.uint64(1)
 
-FUNCTIONS: list[Any] = []
-"""The compiled functions that Python can call, as numba's dispatchers."""
+
+class Helper(NamedTuple):
+    """A function that compiled code may call."""
+
+    function: Callable[..., object]
+    source: Callable[..., object]
+    """What is compiled for it; mostly the function itself."""
+    is_inlined: bool = True
+
+
+HELPERS: list[Helper] = []
+"""Those that Numba has not been told about yet."""
 
 
 @dataclass(slots=True)
@@ -62,13 +66,22 @@ def compiled[**P, T](function: Callable[P, T]) -> Callable[P, T]:
     The function must not allocate, nor keep an array longer than its caller does. Then numba need
     not count references to arrays (``_nrt``), which would take more time than everything else.
     """
-    dispatcher = _cached(function)
 
     @wraps(function)
     def call(*arguments: P.args, **named: P.kwargs) -> T:
-        return (function if INTERPRETER.is_used else dispatcher)(*arguments, **named)
+        form = function if INTERPRETER.is_used else dispatcher_of(function)
+        return form(*arguments, **named)
 
     return call
+
+
+@cache
+def dispatcher_of(function: Callable[..., object]) -> Any:
+    """Numba's object that compiles, loads and calls ``function``."""
+    with interrupts_deferred():  # numba cannot be imported again after an interrupted import
+        from model_check.kernel.engine import machine_code
+
+        return machine_code.dispatcher(function, HELPERS)
 
 
 def inlined[Function: Callable[..., object]](function: Function) -> Function:
@@ -76,62 +89,30 @@ def inlined[Function: Callable[..., object]](function: Function) -> Function:
 
     If Python calls it, it is interpreted.
     """
-    return _jitable(**_OPTIONS, forceinline=True)(function)
+    return compiled_as(function)(function)
 
 
 def called[Function: Callable[..., object]](function: Function) -> Function:
     """Like `inlined`, but for a long function that several places call: it is compiled once."""
-    return _jitable(**_OPTIONS)(function)
+    HELPERS.append(Helper(function, function, is_inlined=False))
+    return function
 
 
-def compiled_as(replacement: Callable[..., object]) -> _Decorator:
-    """Compile ``replacement`` in the place of a function that only suits the interpreter."""
+def compiled_as[Function: Callable[..., object]](
+    source: Callable[..., object],
+) -> Callable[[Function], Function]:
+    """Compile ``source`` in the place of a function that only suits the interpreter."""
 
-    def register[Function](function: Function, /) -> Function:
-        options = _OPTIONS | {"forceinline": True}
-        _overload(function, jit_options=options, strict=False)(lambda *_: replacement)
+    def note(function: Function) -> Function:
+        HELPERS.append(Helper(function, source))
         return function
 
-    return register
+    return note
 
 
 def only_compiled[**P](function: Callable[P, None]) -> Callable[P, None]:
     """Like `inlined`, for a function that only prefetches. The interpreter skips it."""
     return compiled_as(function)(wraps(function)(lambda *_, **__: None))
-
-
-_OPTIONS = {"nogil": True, "_nrt": False, "no_cfunc_wrapper": True}
-
-
-class _Decorator(Protocol):
-    def __call__[Function](self, function: Function, /) -> Function: ...
-
-
-_njit = cast("Callable[..., _Decorator]", numba.njit)
-_jitable = cast("Callable[..., _Decorator]", register_jitable)
-_overload = cast("Callable[..., _Decorator]", overload)
-
-
-def _cached[Function: Callable[..., object]](function: Function) -> Function:
-    """Compile ``function`` with a cache beside its file or in the user's cache directory.
-
-    If neither is writable, the cache only lasts for this process and its children.
-    """
-    try:
-        dispatcher = _njit(cache=True, **_OPTIONS)(function)
-    except RuntimeError:  # no writable cache directory
-        _use_temporary_cache()
-        dispatcher = _njit(cache=True, **_OPTIONS)(function)
-    FUNCTIONS.append(dispatcher)
-    return dispatcher
-
-
-def _use_temporary_cache() -> None:
-    # An unpredictable name, so that no other user can place code there.
-    directory = tempfile.mkdtemp(prefix="raft-ref-")
-    atexit.register(shutil.rmtree, directory, ignore_errors=True)
-    os.environ["NUMBA_CACHE_DIR"] = directory  # for children; here, numba has already read it
-    setattr(numba.config, "CACHE_DIR", directory)  # noqa: B010 - numba does not declare it
 
 
 @compiled_as(lambda value: np.int64(value))

@@ -8,7 +8,7 @@ Effects come from the *base tables*, which Python fills. If those lack an entry,
 a *base miss*, and is called again later. `layout` describes all tables.
 """
 
-from model_check.kernel.engine.compiled import UNKNOWN, ZERO, Int32s, Int64s, inlined, wide
+from model_check.kernel.engine.compiled import UNKNOWN, Int32s, Int64s, inlined, wide
 from model_check.kernel.engine.hash_tables import find, put
 from model_check.kernel.engine.layout import (
     BASE_MISS_OUTBOX,
@@ -82,7 +82,7 @@ def component_after(
         outbox = extended
     target = component_of(base, derived, after, outbox)
     if target == UNKNOWN:
-        return UNKNOWN, record_miss(misses, missed, BASE_MISS_OUTBOX, outbox, ZERO)
+        return UNKNOWN, record_miss(misses, missed, BASE_MISS_OUTBOX, outbox, 0)
     return target, missed
 
 
@@ -155,7 +155,7 @@ def derive_steps(
     """
     # The order is that of `System.apply`: the message is removed, then a restart breaks the
     # connections, then the node sends.
-    reached = ZERO
+    reached = 0
     for at in range(found[0], found[0] + found[1]):
         effect = wide(effects[at])
         rest = outbox

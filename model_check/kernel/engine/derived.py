@@ -11,7 +11,7 @@ does not count. Missing entries of `DerivedTables` are requested again once the 
 filled. The functions write without checking for room: see `BaseColumns.slack`.
 """
 
-from model_check.kernel.engine.compiled import UNKNOWN, ZERO, Int64s, compiled, inlined, wide
+from model_check.kernel.engine.compiled import UNKNOWN, Int64s, compiled, inlined, wide
 from model_check.kernel.engine.component_steps import (
     add_entry,
     close_list,
@@ -66,10 +66,10 @@ def derive_received(
     outbox = wide(derived.outbox[component])
     first = wide(derived.counts[ENTRIES])
     missed_before = missed
-    reached = ZERO
+    reached = 0
     start = base.inboxes[inbox, 0]
     length = base.inboxes[inbox, 1]
-    transitions = ZERO
+    transitions = 0
     for at in range(length):
         message = wide(base.inbox_messages[start + at])
         choice = find(base.delivery, local, message)
@@ -81,7 +81,7 @@ def derive_received(
         # By the position, the search finds the sender's component after the delivery. If messages
         # stay in flight, that component does not change, and deliveries with the same effect can
         # share an entry.
-        flags = ZERO if keeps_delivered else wide(at)
+        flags = 0 if keeps_delivered else wide(at)
         effects = base.choice_effects
         found = base.choices[choice]
         is_kept = not keeps_delivered
@@ -119,8 +119,8 @@ def derive_self_deliveries(
     offset = base.outbox_remaining[outbox, node]
     start = base.inboxes[inbox, 0]
     length = base.inboxes[inbox, 1]
-    transitions = ZERO
-    reached = ZERO
+    transitions = 0
+    reached = 0
     for at in range(length):
         message = wide(base.inbox_messages[start + at])
         choice = find(base.delivery, local, message)
@@ -132,7 +132,7 @@ def derive_self_deliveries(
         effects = base.choice_effects
         found = base.choices[choice]
         missed, bits = derive_steps(
-            base, derived, component, effects, found, remaining, ZERO, False, first, misses, missed
+            base, derived, component, effects, found, remaining, 0, False, first, misses, missed
         )
         reached |= bits
     return missed, transitions, reached
@@ -155,25 +155,23 @@ def derive_internal(
     first = wide(derived.counts[ENTRIES])
     missed_before = missed
     if base.environment[local, 0] == UNKNOWN:
-        return record_miss(misses, missed, BASE_MISS_ENVIRONMENT, local, ZERO)
+        return record_miss(misses, missed, BASE_MISS_ENVIRONMENT, local, 0)
     missed, transitions, reached = derive_self_deliveries(
         base, derived, component, first, misses, missed
     )
     effects = base.environment_effects
     found = base.environment[local]
     missed, bits = derive_steps(
-        base, derived, component, effects, found, outbox, ZERO, False, first, misses, missed
+        base, derived, component, effects, found, outbox, 0, False, first, misses, missed
     )
     reached |= bits
     losses = base.outbox_losses[outbox, 1]
     for at in range(base.outbox_losses[outbox, 0], base.outbox_losses[outbox, 0] + losses):
         target = component_of(base, derived, local, wide(base.loss_outboxes[at]))
         if target == UNKNOWN:
-            missed = record_miss(
-                misses, missed, BASE_MISS_OUTBOX, wide(base.loss_outboxes[at]), ZERO
-            )
+            missed = record_miss(misses, missed, BASE_MISS_OUTBOX, wide(base.loss_outboxes[at]), 0)
             continue
-        add_entry(derived, first, target, ZERO, NO_VIOLATION, ZERO)
+        add_entry(derived, first, target, 0, NO_VIOLATION, 0)
     if missed > missed_before:
         derived.counts[ENTRIES] = first
         return missed
@@ -206,7 +204,7 @@ def derive_remaining(
         remaining = wide(base.remaining_outboxes[start + position])
         target = component_of(base, derived, local, remaining)
         if target == UNKNOWN:
-            missed = record_miss(misses, missed, BASE_MISS_OUTBOX, remaining, ZERO)
+            missed = record_miss(misses, missed, BASE_MISS_OUTBOX, remaining, 0)
         derived.remaining_targets[first + position] = target
     if missed == missed_before:
         derived.counts[REMAINING] = first + length
@@ -235,7 +233,7 @@ def derive_disconnected(
         return record_miss(misses, missed, BASE_MISS_RESTARTED, outbox, pair)
     target = component_of(base, derived, local, kept)
     if target == UNKNOWN:
-        return record_miss(misses, missed, BASE_MISS_OUTBOX, kept, ZERO)
+        return record_miss(misses, missed, BASE_MISS_OUTBOX, kept, 0)
     derived.disconnected[component, restarted] = target
     return missed
 
@@ -260,7 +258,7 @@ def derive_pruned(
         return record_miss(misses, missed, BASE_MISS_PRUNED, outbox, dropped)
     target = component_of(base, derived, local, kept)
     if target == UNKNOWN:
-        return record_miss(misses, missed, BASE_MISS_OUTBOX, kept, ZERO)
+        return record_miss(misses, missed, BASE_MISS_OUTBOX, kept, 0)
     put(derived.pruned, component, dropped, target)
     derived.counts[PRUNED] += 1
     return missed
@@ -283,8 +281,8 @@ def derive(
     base misses, and the number of requests that were copied to ``deferred``, to be made again once
     these are filled.
     """
-    missed = ZERO
-    deferrals = ZERO
+    missed = 0
+    deferrals = 0
     for at in range(start, requests.shape[0]):
         counts = derived.counts
         # Hash tables, the last three, must stay at most half full.

@@ -8,7 +8,7 @@ turn it into. With few renamings, `derive_images` stores all. With many, `labell
 `derived` calls these functions. If Python has not yet supplied a value, they record a *miss*.
 """
 
-from model_check.kernel.engine.compiled import UNKNOWN, ZERO, Int64s, inlined, wide
+from model_check.kernel.engine.compiled import UNKNOWN, Int64s, inlined, wide
 from model_check.kernel.engine.component_steps import component_of, record_miss
 from model_check.kernel.engine.layout import (
     BASE_MISS_LOCAL_IMAGES,
@@ -34,9 +34,9 @@ def derive_images(
     outbox = wide(derived.outbox[component])
     missed_before = missed
     if base.local_images[local, 0] == UNKNOWN:
-        missed = record_miss(misses, missed, BASE_MISS_LOCAL_IMAGES, local, ZERO)
+        missed = record_miss(misses, missed, BASE_MISS_LOCAL_IMAGES, local, 0)
     if base.outbox_images[outbox, 0] == UNKNOWN:
-        missed = record_miss(misses, missed, BASE_MISS_OUTBOX_IMAGES, outbox, ZERO)
+        missed = record_miss(misses, missed, BASE_MISS_OUTBOX_IMAGES, outbox, 0)
     if missed > missed_before:
         return missed
     renamings = derived.images.shape[1]
@@ -44,7 +44,7 @@ def derive_images(
         image_outbox = wide(base.outbox_images[outbox, renaming])
         image = component_of(base, derived, wide(base.local_images[local, renaming]), image_outbox)
         if image == UNKNOWN:
-            missed = record_miss(misses, missed, BASE_MISS_OUTBOX, image_outbox, ZERO)
+            missed = record_miss(misses, missed, BASE_MISS_OUTBOX, image_outbox, 0)
         derived.images[component, renaming] = image
     if missed > missed_before:
         return missed
@@ -74,9 +74,9 @@ def derive_colours(
     local = wide(derived.local[component])
     outbox = wide(derived.outbox[component])
     if base.local_colours[local, 0] == UNKNOWN:
-        return record_miss(misses, missed, BASE_MISS_LOCAL_IMAGES, local, ZERO)
+        return record_miss(misses, missed, BASE_MISS_LOCAL_IMAGES, local, 0)
     if base.outbox_colours[outbox, 0] == UNKNOWN:
-        return record_miss(misses, missed, BASE_MISS_OUTBOX_COLOURS, outbox, ZERO)
+        return record_miss(misses, missed, BASE_MISS_OUTBOX_COLOURS, outbox, 0)
     for node in range(derived.colours.shape[1]):
         # The outbox weighs most. The mask keeps a colour from being negative, like `UNKNOWN`.
         colour = (base.outbox_colours[outbox, node] << 24) + base.local_colours[local, node]
@@ -100,7 +100,7 @@ def derive_word(
     local = wide(derived.local[component])
     outbox = wide(derived.outbox[component])
     if base.local_images[local, 0] == UNKNOWN:  # entered for a whole orbit at once
-        return record_miss(misses, missed, BASE_MISS_LOCAL_IMAGES, local, ZERO)
+        return record_miss(misses, missed, BASE_MISS_LOCAL_IMAGES, local, 0)
     original = outbox
     at = 0
     while base.group.words[renaming, at] != 0:

@@ -25,7 +25,7 @@ from model_check.kernel.engine.compiled import (
     natural,
     only_compiled,
 )
-from model_check.kernel.engine.intrinsics import equal_bytes, lowest_bit, prefetch
+from model_check.kernel.engine.instructions import equal_bytes, lowest_bit, prefetch
 from model_check.kernel.engine.layout import Buffers
 from model_check.kernel.engine.packing import WORD, PackedRows, has_row, read_row, write_row
 from model_check.kernel.engine.rows import hash_row

@@ -1,26 +1,21 @@
-"""Three processor instructions for the compiled search's hash table, which Numba has no functions
-for.
+"""The functions of `instructions` for compiled code, since Numba has none like them.
 
-They prefetch a cache line, compare 16 bytes at once, and find the lowest set bit; `insertion`
-probes its buckets with them. Each is written in LLVM's IR, and so works on every processor, and in
-Python for the interpreter.
+Each is written in LLVM's IR, and so works on every processor.
 """
 
 from collections.abc import Callable
 from typing import Any
 
-import numpy as np
-import numpy.typing as npt
 from llvmlite import ir  # type: ignore[import-untyped]
 from numba.core import cgutils, types
 from numba.extending import intrinsic
 
-from model_check.kernel.engine.compiled import Bits, UInt8s, compiled_as, only_compiled
+from model_check.kernel.engine.compiled import compiled_as
+from model_check.kernel.engine.instructions import LANES, equal_bytes, lowest_bit, prefetch
 
 _BYTE = ir.IntType(8)
 _INT = ir.IntType(32)
 _LONG = ir.IntType(64)
-_LANES = 16
 _intrinsic: Callable[[Callable[..., Any]], Callable[..., Any]] = intrinsic
 _declare: Any = cgutils.get_or_insert_function
 
@@ -46,13 +41,13 @@ def _prefetch(_typing: Any, array: Any, _at: Any) -> Any:
 @_intrinsic
 def _equal_bytes(_typing: Any, array: Any, _at: Any, _byte: Any) -> Any:
     def generate(context: Any, builder: Any, signature: Any, arguments: Any) -> Any:
-        vector = ir.VectorType(_BYTE, _LANES)
+        vector = ir.VectorType(_BYTE, LANES)
         found = builder.load(_address(context, builder, signature, arguments, vector), align=1)
         wanted = vector(None)
-        for lane in range(_LANES):
+        for lane in range(LANES):
             wanted = builder.insert_element(wanted, builder.trunc(arguments[2], _BYTE), _INT(lane))
         equal = builder.icmp_unsigned("==", found, wanted)
-        return builder.zext(builder.bitcast(equal, ir.IntType(_LANES)), _LONG)
+        return builder.zext(builder.bitcast(equal, ir.IntType(LANES)), _LONG)
 
     return types.uint64(array, types.uint64, types.uint64), generate
 
@@ -65,25 +60,6 @@ def _lowest_bit(_typing: Any, _bits: Any) -> Any:
     return types.uint64(types.uint64), generate
 
 
-@only_compiled
-def prefetch(array: npt.NDArray[Any], at: Bits | int) -> None:
-    """Begin to load an item of a flat array into the cache, without waiting for it."""
-    _prefetch(array, at)
-
-
-@compiled_as(lambda array, at, byte: _equal_bytes(array, at, byte))
-def equal_bytes(array: UInt8s, at: Bits, byte: Bits) -> Bits:
-    """For the 16 bytes from a position on: a bit for each that equals the given one."""
-    lanes = array.data[at : at + _LANES].tobytes()
-    bits = 0
-    lane = -1
-    while (lane := lanes.find(int(byte), lane + 1)) >= 0:
-        bits |= 1 << lane
-    return np.uint64(bits)
-
-
-@compiled_as(lambda bits: _lowest_bit(bits))
-def lowest_bit(bits: Bits) -> Bits:
-    """The position of the lowest bit that is set; 64 if none is."""
-    value = int(bits) | 1 << 64
-    return np.uint64((value & -value).bit_length() - 1)
+compiled_as(lambda array, at: _prefetch(array, at))(prefetch)
+compiled_as(lambda array, at, byte: _equal_bytes(array, at, byte))(equal_bytes)
+compiled_as(lambda bits: _lowest_bit(bits))(lowest_bit)

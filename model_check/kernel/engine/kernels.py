@@ -14,7 +14,6 @@ component. A miss is a kind and a key of two numbers, ``high`` and ``low``. `lay
 
 from model_check.kernel.engine.compiled import (
     UNKNOWN,
-    ZERO,
     Int32s,
     Int64s,
     compiled,
@@ -26,7 +25,7 @@ from model_check.kernel.engine.compiled import (
 )
 from model_check.kernel.engine.component_steps import record_miss
 from model_check.kernel.engine.hash_tables import find, first_slot, pair_key, slot_of
-from model_check.kernel.engine.intrinsics import prefetch
+from model_check.kernel.engine.instructions import prefetch
 from model_check.kernel.engine.layout import (
     EAGER,
     LIMITED,
@@ -139,7 +138,7 @@ def prune_link(
             if pruned == UNKNOWN:
                 return MISS_PRUNED, component, dropped
             row[sender] = pruned
-    return ZERO, ZERO, ZERO
+    return 0, 0, 0
 
 
 @inlined
@@ -155,12 +154,12 @@ def prune(tables: KernelTables, row: Int32s, node: int, after: Int32s) -> tuple[
     own = natural(after[node])
     moved = tables.local[own] != tables.local[before]
     for other in range(row.shape[0] - 1):
-        kind, high, low = prune_link(tables, after, other, node) if moved else (ZERO, ZERO, ZERO)
+        kind, high, low = prune_link(tables, after, other, node) if moved else (0, 0, 0)
         if kind == 0 and tables.inbox[own, other] != tables.inbox[before, other]:
             kind, high, low = prune_link(tables, after, node, other)
         if kind != 0:
             return kind, high, low
-    return ZERO, ZERO, ZERO
+    return 0, 0, 0
 
 
 @inlined
@@ -286,8 +285,8 @@ def eager_successor(
                         return UNKNOWN, kind, high, low
                     if is_same(row, after):
                         continue
-                return wide(1), ZERO, ZERO, ZERO
-    return ZERO, ZERO, ZERO, ZERO
+                return 1, 0, 0, 0
+    return 0, 0, 0, 0
 
 
 @inlined
@@ -318,10 +317,10 @@ def emit_successors(
     if renamings > 1:
         stabilizer, kind, key = canonical(tables, buffers.labelling, row, least)
         if stabilizer == 0:
-            return record_miss(misses, missed, kind, key, ZERO), ZERO, ZERO, ZERO, ZERO
-    lowest = wide(NO_VIOLATION)
+            return record_miss(misses, missed, kind, key, 0), 0, 0, 0, 0
+    lowest = NO_VIOLATION
     orbit = renamings // stabilizer
-    over_limit = ZERO
+    over_limit = 0
     if eager:
         is_eager, kind, high, low = eager_successor(tables, buffers, row, count, prunes, after)
         if is_eager == 1:
@@ -329,7 +328,7 @@ def emit_successors(
         if kind != 0:
             missed = record_miss(misses, missed, kind, high, low)
         if is_eager:
-            return missed, lowest, orbit, wide(1), ZERO
+            return missed, lowest, orbit, 1, 0
     for at in range(count):
         node = natural(enabled[at, 2])
         sender = wide(enabled[at, 3])
@@ -352,7 +351,7 @@ def emit_successors(
             # Go on after a miss, or the row would be expanded again for each of its successors.
             if kind != 0 and missed < misses.shape[0]:
                 missed = record_miss(misses, missed, kind, high, low)
-    return missed, lowest, orbit, ZERO, over_limit
+    return missed, lowest, orbit, 0, over_limit
 
 
 @compiled
@@ -377,9 +376,9 @@ def expand(
     # Stop early enough that no miss is lost: which would depend on the rows before it.
     most_misses = buffers.misses.shape[0] // 2
     counts_before = buffers.counts_before
-    deferred = ZERO
-    missed = ZERO
-    transitions = ZERO
+    deferred = 0
+    missed = 0
+    transitions = 0
     for taken in range(batch.shape[0]):
         row = rows[taken]
         if taken + 2 < batch.shape[0]:

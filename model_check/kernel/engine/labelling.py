@@ -17,16 +17,7 @@ misses. So these functions record a miss and continue, to find more in one pass;
 only if `LabellingBuffers.missed` has not changed.
 """
 
-from model_check.kernel.engine.compiled import (
-    UNKNOWN,
-    ZERO,
-    Int32s,
-    called,
-    inlined,
-    mix,
-    unsigned,
-    wide,
-)
+from model_check.kernel.engine.compiled import UNKNOWN, Int32s, called, inlined, mix, unsigned, wide
 from model_check.kernel.engine.layout import (
     MISS_COLOURS,
     MISS_MEMORY_IMAGES,
@@ -68,7 +59,7 @@ def _image_at(
             if kind == MISS_WORD:
                 _miss(work, kind, value, renaming)
             else:
-                _miss(work, kind, before, ZERO)
+                _miss(work, kind, before, 0)
             break
         at += 1
     return image
@@ -80,9 +71,9 @@ def _colour(tables: LabellingTables, work: LabellingBuffers, row: Int32s) -> Non
     nodes = row.shape[0] - 1
     for node in range(nodes):
         if tables.colours[row[node], 0] == UNKNOWN:
-            _miss(work, MISS_COLOURS, wide(row[node]), ZERO)
+            _miss(work, MISS_COLOURS, wide(row[node]), 0)
     if tables.memory_colours[row[nodes], 0] == UNKNOWN:
-        _miss(work, MISS_MEMORY_IMAGES, wide(row[nodes]), ZERO)
+        _miss(work, MISS_MEMORY_IMAGES, wide(row[nodes]), 0)
     for node in range(nodes):
         total = unsigned(tables.memory_colours[row[nodes], node])
         for other in range(nodes):
@@ -137,7 +128,7 @@ def _find_candidates(tables: LabellingTables, work: LabellingBuffers, row: Int32
             end = block + sizes[position]
             # A block is all renamings that agree on the nodes chosen so far. Each of its sub-blocks
             # puts another node at this position.
-            best = (wide(UNKNOWN), ZERO)
+            best = (UNKNOWN, 0)
             while block < end:
                 node = origins[block, position]
                 colour = tables.colours[row[origins[block, 0]], node], work.colours[node]

@@ -20,21 +20,19 @@ next. A *fact* is what the properties remember of a step, in their *memory*, and
 they compare of two nodes. A *miss* is a lookup of an entry that is not computed yet.
 """
 
-from typing import NamedTuple, cast
-
-import numpy as np
+from typing import NamedTuple
 
 from model_check.kernel.engine.compiled import Int32s, Int64s, UInt32s, UInt64s
 
 NO_PARENT = (1 << 32) - 1
 """Stands for the parent of the initial state."""
-NO_VIOLATION = cast(int, np.int64(1 << 20))
+NO_VIOLATION = 1 << 20
 """The rank of no violation, which is higher than that of every property."""
-OVER_LIMIT = cast(int, np.int64(-2))
+OVER_LIMIT = -2
 """The rank of a memory that exceeds a limit. A step that leads to one is not enabled."""
-RESTART = cast(int, np.int64(1 << 30))
+RESTART = 1 << 30
 """A flag of an entry: the step breaks the connections of its node."""
-EAGER = cast(int, np.int64(1 << 29))
+EAGER = 1 << 29
 """A flag of an entry: the step disables nothing and is invisible to the properties.
 
 That is, the node sends something, or moves to a state that `Node.simulates` the one before; the
@@ -51,14 +49,14 @@ J. van de Pol, "State Space Reduction Using Partial tau-Confluence", 2000), with
 place of bisimulation. No transition is postponed for ever, since each eager step adds something.
 Verdicts are the same; a run to a violation may be longer.
 """
-LIMITED = cast(int, np.int64(1 << 28))
+LIMITED = 1 << 28
 """A flag of an entry: a run may contain only a limited number of such steps (`Monitor.is_limited`).
 
 Such an entry always stands for one transition, which does not count if the limit is exceeded. The
 milestones that it reaches are in `KernelTables.entry_reached`.
 """
 
-_KINDS = [cast(int, np.int64(kind)) for kind in range(12)]
+_KINDS = range(12)
 MISS_INTERNAL, MISS_RECEIVED, MISS_MEMORY, MISS_PAIR = _KINDS[:4]
 MISS_REMAINING, MISS_DISCONNECTED, MISS_IMAGES, MISS_MEMORY_IMAGES = _KINDS[4:8]
 MISS_PRUNED, MISS_COLOURS, MISS_WORD, MISS_DROPPED = _KINDS[8:12]

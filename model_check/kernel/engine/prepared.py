@@ -15,9 +15,9 @@ import sys
 from functools import cache
 from pathlib import Path
 
-import numba
+import platformdirs
 
-from model_check.kernel.engine.compiled import FUNCTIONS, INTERPRETER, compiled
+from model_check.kernel.engine.compiled import INTERPRETER, dispatcher_of
 from model_check.kernel.explore import COMPILING
 from model_check.support.deadline import Deadline
 
@@ -37,7 +37,15 @@ expands, times their pairs of nodes. This much takes a few seconds."""
 
 def interpret_unless_prepared() -> None:
     """Use the interpreter if nothing is compiled yet."""
-    INTERPRETER.is_used = not is_prepared()
+    INTERPRETER.is_used = not (_may_be_prepared() and is_prepared())
+
+
+def _may_be_prepared() -> bool:
+    """Whether a marker is in one of Numba's usual places. This is found without importing it."""
+    given = os.environ.get("NUMBA_CACHE_DIR")
+    usual = [Path(__file__).parent, platformdirs.user_cache_path("numba")]
+    places = [Path(given)] if given else usual
+    return any(any(place.glob(f"*/{source_stamp()}-*")) for place in places)
 
 
 def prepare_if_worthwhile(rows: int, nodes: int, deadline: Deadline) -> None:
@@ -89,19 +97,19 @@ def is_prepared() -> bool:
     return marker().exists()
 
 
-@compiled
 def _any_function() -> None:
-    """Never called. With it, `FUNCTIONS` has one to ask, whichever modules have been imported."""
+    """Never called. Numba is asked where and how it would compile it."""
 
 
 def directory() -> Path:
     """The directory of the compiled functions, which contains nothing else."""
-    return Path(FUNCTIONS[0].stats.cache_path)
+    return Path(dispatcher_of(_any_function).stats.cache_path)
 
 
 def marker() -> Path:
     """The file whose existence says that everything is compiled."""
-    machine = repr((numba.__version__, FUNCTIONS[0].targetctx.codegen().magic_tuple()))
+    processor = dispatcher_of(_any_function).targetctx.codegen().magic_tuple()
+    machine = repr((sys.modules["numba"].__version__, processor))
     digest = hashlib.sha256(machine.encode()).hexdigest()[:16]
     return directory() / f"{source_stamp()}-{sys.implementation.cache_tag}-{digest}"
 

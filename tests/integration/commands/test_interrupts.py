@@ -38,6 +38,9 @@ def test_progress_is_shown_on_a_terminal_and_an_interrupt_leaves_a_report(tmp_pa
 INTERRUPTED_IMPORT = """
 import signal, sys
 from model_check import Bounds, Setup, check
+from model_check.kernel.engine import prepared
+
+prepared.MOST_INTERPRETED = 0
 
 def interrupt(event, arguments):
     if event == "import" and arguments[0] == "numba.core.ir" and not sent:

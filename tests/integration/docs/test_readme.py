@@ -41,7 +41,7 @@ def test_the_counterexample_is_found_without_compiling(tmp_path):
         done = run(each.command, tmp_path, activated() | {"NUMBA_CACHE_DIR": str(cache)})
         assert each.problem(done) == ""
     assert "broken.py:is_up_to_date" in each.command
-    assert not list(cache.rglob("*.nbc"))
+    assert not cache.exists()
     assert "in 79,960 states" in done.stdout  # as in compiled code, and in the reference engine
 
 
