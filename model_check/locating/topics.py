@@ -158,7 +158,7 @@ INSTALLS = Effect(
     "installs the snapshot",
     name="^(?!send|.*(?:reply|resp))(?:.*install_?snap|.*handle_?snap)|restore",
 )
-RESTORES = Effect("restores the state machine", window="any server", name="^restore")
+RESTORES = Effect("restores the state machine", window="any server", name="^restore$")
 _TAKES = Effect("takes the snapshot", r"\.(?:get_?)?snapshot\(", "index|appl", "any server")
 TAKES = _TAKES, Effect(_TAKES.does, window="any server", name="(?:take|create|^)_?snap|compact")
 # Members.
@@ -188,6 +188,12 @@ CHOOSES_READ_INDEX = Effect(
 )
 _CONFIRMS = Effect("confirms the leadership", name="(?<!re)lease|confirm|verify")
 OF_DEPOSED_LEADER = _CONFIRMS, CHOOSES_READ_INDEX._replace(window="last")
+_NUMBERS = Effect(
+    "numbers a command, perhaps anew for a retry",
+    r"(?:seq|serial)\w*\+\+|next_?(?:seq|serial)\w*\(",
+    window="any server",
+    name="^(?!next)",
+)
 _DEDUPLICATES = Effect(
     "decides whether a command is a repetition",
     "if.*(?:seq|session|dup|serial|request_?id|client_?id)",
@@ -222,7 +228,9 @@ _TOPICS = (
     Topic("APPEND-.*", "append|replic|send|broadcast|heartbeat"),
     Topic("SNAPSHOT-(COMMITTED|APPLIED|TRUTHFUL)", "snap|compact|restor", TAKES),
     Topic("SNAPSHOT-.*", "snap|compact|restor", [INSTALLS]),
-    Topic("ClientAnswers/repeated-write", "submit|retr|forward|session|dup", [_DEDUPLICATES]),
+    Topic(
+        "ClientAnswers/repeated-write", "submit|retr|forward|session|dup", [_NUMBERS, _DEDUPLICATES]
+    ),
     Topic("ClientAnswers", "pending|wait|notif|signal|resolve|future|appl|propos|exec", [_ANSWERS]),
     Topic("LinearizableReads|READ-.*|LEASE-.*", "read|lease|get|query|exec", [_WAITS, _READS]),
     Topic("StateMachine.*|APPLY-.*", "appl|commit|restor", [_APPLIES]),

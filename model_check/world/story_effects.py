@@ -65,7 +65,7 @@ class Story:
             yield from (topics.INSTALLS, *topics.TAKES)
         # Of two servers that differ, either may be the wrong one.
         elif self.finding.rule.startswith("StateMachine") and self._other_server in restoring:
-            yield from (topics.INSTALLS._replace(window="earlier"), *topics.TAKES)
+            yield from (topics.RESTORES, topics.INSTALLS._replace(window="earlier"), *topics.TAKES)
         elif any((it.what, it.key) == ("call", "snapshot") for it in own):
             yield from topics.TAKES
 

@@ -84,7 +84,7 @@ def test_servers_are_added_and_removed(harness, tmp_path, monkeypatch):
 
 
 @pytest.mark.parametrize(("bug", "keys"), [("", []), ("own-removal", ["endless-change"])])
-def test_the_scenes_show_only_a_known_bug_and_a_change_that_never_ends(quick, monkeypatch, bug, keys):
+def test_the_scenes_show_only_a_known_bug_and_an_endless_change(quick, monkeypatch, bug, keys):
     monkeypatch.setenv("CHANGES_MEMBERS", "1")
     scenes = calibrated(quick.harness, {}, lambda _: None).scenes
     search = replace(quick, options={"bug": bug}, runs=round_length(scenes), scenes=scenes)

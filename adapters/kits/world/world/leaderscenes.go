@@ -151,29 +151,38 @@ func (p *planner) overwriteAcrossSegments() {
 // was synced up to a higher index before.
 func (p *planner) overwriteAndCrash() {
 	old := p.leader
-	p.crashAtOverwrite(old, p.replaceLeader(func() { p.pileUp(int(p.Pick(6, 12))) }, nothing))
+	p.crashAtOverwrite(old, p.replaceLeader(func() { p.pileUp(int(p.Pick(6, 12))) }, nothing), atAcknowledgement)
 }
 
 // overwriteBehindSnapshot slows the leader's state machine, so that it takes a snapshot only when its log
 // ends in entries that no other server gets. A store may then begin a new file, or copy those entries.
-func (p *planner) overwriteBehindSnapshot() {
+func (p *planner) overwriteBehindSnapshot(isAmid bool) {
 	w, old := p.w, p.leader
 	entries := w.settings.SnapshotThreshold + 1
-	p.stage(item{Kind: slowApply, Servers: ids(old), Lasts: w.unit / 2, Latency: 2 * w.unit / time.Duration(entries)})
+	p.stage(item{Kind: slowApply, Servers: ids(old), Lasts: w.unit, Latency: 4 * w.unit / time.Duration(entries)})
+	before := w.highestCommit
 	p.pileUp(entries)
-	w.runFor(w.unit / 5) // the followers hear of the commit, and so take their snapshots before the conflict
-	p.crashAtOverwrite(old, p.replaceLeader(func() { p.pileUp(int(p.Pick(6, 12))); w.runFor(w.unit / 3) }, nothing))
+	// The followers must hear of the commit, and so take their snapshots before the conflict.
+	p.untilAll(w.unit/2, p.followers(), func(s *server) bool { return s.isUp() && s.life.commit >= before+int64(entries) })
+	p.crashAtOverwrite(old, p.replaceLeader(func() { p.pileUp(int(p.Pick(6, 12))); w.runFor(w.unit / 2) }, nothing), isAmid)
 }
 
-// crashAtOverwrite lets a deposed leader return, and crashes it once it has acknowledged a new write.
-func (p *planner) crashAtOverwrite(old *server, q bareQuorum) {
+// crashAtOverwrite lets a deposed leader return, and crashes it amid the deletion of its entries, or else
+// once it has acknowledged a new write.
+func (p *planner) crashAtOverwrite(old *server, q bareQuorum, isAmid bool) {
 	if q.holders == nil {
 		return
 	}
 	write := p.commitAmong(q.holders)
 	p.dropQueued(old, q.holders...)
 	p.end(q.apart...)
-	if write != nil && p.until(3*p.w.unit, func() bool { return p.holds(old, write) }) {
+	if isAmid {
+		p.interruptDeletions(old, func() {
+			if p.awaitUpToDate(old) {
+				p.w.reach(overwriteScene)
+			}
+		})
+	} else if write != nil && p.until(3*p.w.unit, func() bool { return p.holds(old, write) }) {
 		p.w.reach(overwriteScene)
 		p.awaitReply(old, write.since)
 		p.restart(p.hardCrash(), old)
@@ -193,14 +202,14 @@ func (p *planner) overwriteLarge() {
 }
 
 // overwriteSegments replaces enough bytes to fill several files of a log by a few small entries.
-func (p *planner) overwriteSegments() {
+func (p *planner) overwriteSegments(isAmid bool) {
 	old := p.leader
 	p.crashAtOverwrite(old, p.replaceLeader(func() {
 		for range 6 {
 			p.writeLarge(old, 450<<10)
 			p.w.runFor(p.electionTime() / 3)
 		}
-	}, nothing))
+	}, nothing), isAmid)
 }
 
 // overwriteAndRestart restarts the deposed leader after each entry, until a snapshot ends its log. All

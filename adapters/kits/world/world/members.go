@@ -29,7 +29,8 @@ const (
 func (s *server) isMember() bool { return s.status == member }
 
 // mayChange reports whether a careful operator could ask for this change of the members. A change
-// with an unknown outcome is repeated until it succeeds, and no other begins meanwhile.
+// with an unknown outcome is repeated until it succeeds, and no other begins meanwhile. Only a
+// removal that overlaps does, since a Raft must refuse or delay it (§4.1 of the dissertation).
 func (w *world) mayChange(it *item) bool {
 	target := w.server(it.Member)
 	switch {
@@ -37,7 +38,7 @@ func (w *world) mayChange(it *item) bool {
 		return false
 	case w.server(it.Servers[0]).status < member: // it would found a second cluster
 		return false
-	case w.pendingChange != nil:
+	case w.pendingChange != nil && !(it.Overlaps && it.Kind == protocol.Remove):
 		return it.Kind == w.pendingChange.Kind && it.Member == w.pendingChange.Member
 	case it.Kind == protocol.Add:
 		return target.status == spare

@@ -205,6 +205,23 @@ func (p *planner) removeUnheardLeader() {
 	w.reach(changedMembersScene)
 }
 
+// removeBothFollowers separates the leader of three, and asks it to remove one follower after the other. If it
+// takes the second change before the first is committed, it commits alone, while the followers do so, too.
+func (p *planner) removeBothFollowers() {
+	w, leader, others := p.w, p.leader, p.followers()
+	p.separate(leader)
+	for _, s := range others {
+		p.call(leader, atOnce, item{Kind: protocol.Remove, Member: s.id, Overlaps: true})
+		w.runFor(p.electionTime())
+	}
+	p.awaitCommit(p.offer(leader), w.unit/3)
+	if write := p.commitAmong(others); write != nil {
+		w.reach(changedMembersScene)
+		p.readEach([]*server{leader}, write)
+		p.awaitAnswers(leader)
+	}
+}
+
 // leaveOneMember shrinks the cluster to its leader, which needs no reply for a commit. That crashes at an
 // acknowledgement, and then gets company again.
 func (p *planner) leaveOneMember() {

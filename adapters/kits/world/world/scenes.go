@@ -93,6 +93,7 @@ const (
 	afterWriteback, withoutWriteback               = true, false
 	atLeader, atFollower                           = true, false
 	atStore, atAnswer                              = true, false
+	amidDeletion, atAcknowledgement                = true, false
 	lateReply, timelyReply                         = true, false
 	// bothLoseReplies is the number of the way in which first a follower and then the leader loses a reply.
 	bothLoseReplies = 1
@@ -176,9 +177,11 @@ func scenes() []scene {
 			{play: (*planner).overwriteAcrossSegments, servers: []float64{3}, thresholds: none},
 			{play: func(p *planner) { p.leadAgain(lateReply) }, servers: []float64{5}, thresholds: none},
 			{play: func(p *planner) { p.leadAgain(timelyReply) }, servers: []float64{5}, thresholds: none},
-			{play: (*planner).overwriteBehindSnapshot, needs: []need{snapshots, part(protocol.Applied)}, servers: []float64{3}, thresholds: []float64{14, 20}},
+			{play: func(p *planner) { p.overwriteBehindSnapshot(atAcknowledgement) }, needs: []need{snapshots, part(protocol.Applied)}, servers: []float64{3}, thresholds: []float64{14, 20}},
 			{play: (*planner).overwriteAndCrash, needs: []need{restarts}, thresholds: high, hasHardDisks: true},
-			{play: (*planner).overwriteSegments, needs: []need{padded, restarts}, servers: []float64{3}, thresholds: none},
+			{play: func(p *planner) { p.overwriteSegments(atAcknowledgement) }, needs: []need{padded, restarts}, servers: []float64{3}, thresholds: none},
+			{play: func(p *planner) { p.overwriteBehindSnapshot(amidDeletion) }, needs: []need{restarts, snapshots, part(protocol.Applied)}, servers: []float64{3}, thresholds: []float64{14, 20}},
+			{play: func(p *planner) { p.overwriteSegments(amidDeletion) }, needs: []need{padded, restarts}, servers: []float64{3}, thresholds: none},
 		}},
 		{name: figure8Scene, needs: []need{majority}, retries: 1, ways: []way{
 			{play: func(p *planner) { p.passOnOldEntries(int(p.Pick(1, 4))) }, thresholds: high},
@@ -231,6 +234,7 @@ func scenes() []scene {
 			{play: (*planner).crashAmidChanges, needs: []need{changes, restarts}, servers: []float64{3}, thresholds: high, isLast: true},
 			{play: (*planner).deposeAmidChanges, needs: []need{changes}, isLast: true},
 			{play: (*planner).removeUnheardLeader, needs: []need{part(protocol.Remove)}, servers: []float64{3}, isLast: true},
+			{play: (*planner).removeBothFollowers, needs: []need{part(protocol.Remove)}, servers: []float64{3}, isLast: true},
 			{play: (*planner).leaveOneMember, needs: []need{part(protocol.Remove)}, servers: []float64{3}, hasHardDisks: true, isLast: true},
 			{play: (*planner).compactChanges, needs: []need{changes, restarts, snapshots}, servers: []float64{3}, thresholds: low, isLast: true},
 		}},

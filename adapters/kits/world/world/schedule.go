@@ -72,6 +72,8 @@ type item struct {
 	Key    string `json:"key,omitempty"`
 	Value  string `json:"value,omitempty"`
 	Member int    `json:"member,omitempty"`
+	// Overlaps lets a removal begin while another change is under way; see mayChange.
+	Overlaps bool `json:"overlaps,omitempty"`
 	// First and Count are the numbers of the values that a load writes; see load.go.
 	First int `json:"first,omitempty"`
 	Count int `json:"count,omitempty"`

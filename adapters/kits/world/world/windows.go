@@ -155,6 +155,23 @@ func (p *planner) interruptSnapshots() {
 	p.onWatched = nil
 }
 
+// interruptDeletions kills a server once after each kind of truncation or removal that it makes during some
+// work. It resumes its work after each restart, and so gets to the next step.
+func (p *planner) interruptDeletions(s *server, work func()) {
+	seen := map[string]bool{}
+	p.onWatched = func(other *server, change disk.Change) {
+		step := stepVerbs[change.Kind] + formOf(change.File)
+		if other == s && s.isReady() && (change.Kind == disk.Truncate || change.Kind == disk.Remove) && !seen[step] {
+			seen[step] = true
+			p.stage(item{Kind: kill, Servers: ids(s), Lasts: p.w.unit / 10})
+		}
+	}
+	p.watchDisks(true)
+	work()
+	p.watchDisks(false)
+	p.onWatched = nil
+}
+
 // crashAmidPauses pauses a goroutine at one lock or unlock after another, and crashes its server if
 // another goroutine syncs meanwhile. That one may store half an update, such as the index of an entry
 // without its effect. Each write has a key of its own, so that no later write hides its loss.
