@@ -184,7 +184,7 @@ func (p *planner) crashAtOverwrite(old *server, q bareQuorum, isAmid bool) {
 		})
 	} else if write != nil && p.until(3*p.w.unit, func() bool { return p.holds(old, write) }) {
 		p.w.reach(overwriteScene)
-		p.awaitReply(old, write.since)
+		p.awaitReply(old, p.leader, write.since)
 		p.restart(p.hardCrash(), old)
 	}
 	p.audit(old)

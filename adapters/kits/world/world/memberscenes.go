@@ -89,7 +89,7 @@ func (p *planner) missChanges() {
 func (p *planner) crashAmidChanges() {
 	earlier, s := p.members(), p.anyOf(p.followers())
 	crash := func() {
-		for entries := 0; entries < 3 && p.w.pendingChange != nil && p.awaitReply(s, p.tick); entries++ {
+		for entries := 0; entries < 3 && p.w.pendingChange != nil && p.awaitReply(s, p.leader, p.tick); entries++ {
 			p.restart(kill, s)
 		}
 	}
@@ -219,6 +219,36 @@ func (p *planner) removeBothFollowers() {
 		w.reach(changedMembersScene)
 		p.readEach([]*server{leader}, write)
 		p.awaitAnswers(leader)
+	}
+}
+
+// changeInTwoTerms is the bug of 2015 in single-server changes. Of four servers, a leader removes one while
+// it is alone. Its successor reaches only one follower, and must not remove another before it has committed
+// in its own term. Each of the two would then be a majority with one follower.
+func (p *planner) changeInTwoTerms() {
+	w, old, others := p.w, p.leader, p.followers()
+	apart, leaver := p.separate(old), p.anyOf(others)
+	p.call(old, atOnce, item{Kind: protocol.Remove, Member: leaver.id})
+	successor := p.awaitCandidate(others, false)
+	if successor == nil {
+		return
+	}
+	stood, voters := p.of(successor).initiative.tick, without(others, successor)
+	unreached := p.anyOf(without(voters, leaver))
+	if !p.awaitReply(unreached, successor, stood) {
+		return
+	}
+	p.holdUp(successor, unreached)
+	w.runFor(p.electionTime())
+	p.call(successor, atOnce, item{Kind: protocol.Remove, Member: unreached.id, Overlaps: true})
+	w.runFor(p.electionTime())
+	write := p.offer(successor)
+	p.awaitCommit(write, w.unit/3)
+	p.separate(without(others, unreached)...)
+	if p.end(apart); p.commitAmong([]*server{old, unreached}) != nil {
+		w.reach(changedMembersScene)
+		p.readEach([]*server{p.leader}, write)
+		p.awaitAnswers(p.leader)
 	}
 }
 

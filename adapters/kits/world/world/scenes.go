@@ -236,6 +236,7 @@ func scenes() []scene {
 			{play: (*planner).removeUnheardLeader, needs: []need{part(protocol.Remove)}, servers: []float64{3}, isLast: true},
 			{play: (*planner).removeBothFollowers, needs: []need{part(protocol.Remove)}, servers: []float64{3}, isLast: true},
 			{play: (*planner).leaveOneMember, needs: []need{part(protocol.Remove)}, servers: []float64{3}, hasHardDisks: true, isLast: true},
+			{play: (*planner).changeInTwoTerms, needs: []need{part(protocol.Remove)}, servers: []float64{4}, isLast: true},
 			{play: (*planner).compactChanges, needs: []need{changes, restarts, snapshots}, servers: []float64{3}, thresholds: low, isLast: true},
 		}},
 		{name: steadyLoadScene, ways: []way{

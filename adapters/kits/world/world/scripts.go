@@ -247,11 +247,11 @@ func (p *planner) awaitUpToDate(s *server) bool {
 	return false
 }
 
-// awaitReply waits until a server has stored something since some time, and then sent the leader a packet.
-func (p *planner) awaitReply(s *server, since tick) bool {
+// awaitReply waits until a server has stored something since some time, and then sent another a packet.
+func (p *planner) awaitReply(s, to *server, since tick) bool {
 	return p.until(p.w.unit, func() bool {
 		stored := p.of(s).stored.tick
-		return stored > since && p.link(s, p.leader).sent > stored
+		return stored > since && p.link(s, to).sent > stored
 	})
 }
 

@@ -16,7 +16,7 @@ func (n *Node) configure() {
 			members, index = entry.Command.Members, n.base+i
 		}
 	}
-	if members == nil {
+	if members == nil || is("snapshot-without-members") && index == n.base {
 		members = n.firstMembers
 	}
 	if is("keeps-configuration") && index < n.configuredAt {
@@ -33,7 +33,9 @@ func (n *Node) configure() {
 // Change adds or removes a server other than the leader.
 func (n *Node) Change(ctx context.Context, id int, adds bool) error {
 	n.mu.Lock()
-	if id == n.id || n.configuredAt > n.commitIndex || n.at(n.commitIndex).Term != n.term {
+	isPending := n.configuredAt > n.commitIndex && !is("overlaps-changes")
+	isNewLeader := n.at(n.commitIndex).Term != n.term && !is("changes-before-commit")
+	if id == n.id || isPending || isNewLeader {
 		n.mu.Unlock()
 		return errors.New("this server cannot make the change now")
 	}
