@@ -37,7 +37,7 @@ class BenchConfiguration:
     """The smallest benchmark in which the reference engine explores it completely."""
     network: NetworkName = "replayable"
     is_for_tlc: bool = False
-    """Whether TLC explores it too, which takes it two minutes at most."""
+    """Whether TLC explores it too, which takes it a few minutes at most."""
 
     def is_in(self, size: Size) -> bool:
         """Whether a benchmark of ``size`` contains it."""
