@@ -163,7 +163,9 @@ _TAKES = Effect("takes the snapshot", r"\.(?:get_?)?snapshot\(", "index|appl", "
 TAKES = _TAKES, Effect(_TAKES.does, window="any server", name="(?:take|create|^)_?snap|compact")
 # Members.
 _MEMBERS = r"members|voters|conf(?:ig(?:uration)?)?s?"
-SETS_MEMBERS = Effect("sets the members", rf"^ *\w+\.(?:{_MEMBERS})(?:,[\w.]+)*=(?!=)")
+SETS_MEMBERS = Effect(
+    "sets the members", rf"^ *\w+\.(?:{_MEMBERS})(?:(?:,[\w.]+)*=(?!=)|\.(?:re)?(?:set|store)\()"
+)
 _IGNORES_MEMBERS = Effect(
     "installs the snapshot, and does not seem to take its members",
     context=rf"\A(?![\s\S]*(?:{_MEMBERS}|peers))",

@@ -75,7 +75,8 @@ class Story:
 
     def _of_stall(self) -> Iterator[Effect]:
         finding = self.finding
-        if finding.signature.key == "behind":
+        key = finding.signature.key
+        if key == "behind":
             # A server that lags since its restart may have forgotten acknowledged entries.
             has_restarted = any(
                 (it.what, it.server) == ("restart", self.server) for it in self.events
@@ -84,7 +85,7 @@ class Story:
                 yield topics.SYNCS
             if "in vain" not in finding.summary:  # the leader has stopped sending
                 yield topics.GIVES_UP
-        elif any(it.what == "candidate" for it in finding.moments):
+        elif key.endswith("no-commit") and any(it.what == "candidate" for it in finding.moments):
             yield topics.REFUSES
 
     def _of_missing_entries(self) -> Iterator[Effect]:

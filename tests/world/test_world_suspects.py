@@ -122,6 +122,7 @@ def test_machines_that_differ_after_a_snapshot_point_to_its_restoration():
 
 def test_a_stall_of_candidates_points_to_the_refusal():
     assert names("Progress", "no-commit", earlier="candidate") == ["refuseVoteRequest"]
+    assert names("Progress", "ignores-leader", earlier="candidate") == []
 
 
 def test_logs_that_the_checks_have_compared_are_not_suspected():
