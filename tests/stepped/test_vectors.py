@@ -476,7 +476,8 @@ def test_a_random_value_anywhere_is_reported_or_harmless(
         changed = vectors.parse_file(json.dumps(whole["file"]).encode())
     except KeyError, IndexError, TypeError, AdapterProtocolError:
         return  # the case has no such place, or the value is refused there
-    problems = list(wrong_cases(Written({name: changed}, {})))
+    others = {it: msgspec.structs.replace(suite.files[it], cases=[]) for it in suite.files}
+    problems = list(wrong_cases(Written(others | {name: changed}, {})))
     assert all(problem.file == name for problem in problems)
 
 

@@ -57,8 +57,9 @@ successors), `storage`, `insertion` and `packing` (the state store). `tables` ow
 fills in the misses. `base_columns` has the base tables, from the numbers in `values` and `steps`.
 `derived` and `component_steps` compute the derived tables, `derived_images` their renamings, and
 `property_tables` the results of properties. `ancestors` and `runs` reconstruct counterexamples.
-`compiled` has the decorators, `machine_code` passes them on to Numba, and `instructions` and
-`intrinsics` have three processor instructions. `prepared` has all functions compiled ahead of time,
+`compiled` has the decorators, which list their functions in `helpers`. `machine_code` passes those
+on to Numba, and `instructions` and `intrinsics` have three processor instructions.
+`prepared` has all functions compiled ahead of time,
 by the program `compiling`. `hash_tables` and `arrays` have the containers, `buffers` a worker's
 scratch arrays, and `growing` enlarges the tables. `position` says how far a search has come. `beam`
 expands only some states of a level, `global_properties` checks the properties that need a whole

@@ -11,11 +11,12 @@ so the decorators only note what `machine_code` will pass to it.
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import cache, wraps
-from typing import Any, NamedTuple
+from typing import Any
 
 import numpy as np
 import numpy.typing as npt
 
+from model_check.kernel.engine.helpers import HELPERS, Helper, compiled_as
 from model_check.support.deadline import interrupts_deferred
 
 type Int32s = npt.NDArray[np.int32]
@@ -30,19 +31,6 @@ type Bits = np.uint64
 UNKNOWN = -1
 """Marks an entry of a table that has not been computed."""
 ONE = np.uint64(1)
-
-
-class Helper(NamedTuple):
-    """A function that compiled code may call."""
-
-    function: Callable[..., object]
-    source: Callable[..., object]
-    """What is compiled for it; mostly the function itself."""
-    is_inlined: bool = True
-
-
-HELPERS: list[Helper] = []
-"""Those that Numba has not been told about yet."""
 
 
 @dataclass(slots=True)
@@ -96,18 +84,6 @@ def called[Function: Callable[..., object]](function: Function) -> Function:
     """Like `inlined`, but for a long function that several places call: it is compiled once."""
     HELPERS.append(Helper(function, function, is_inlined=False))
     return function
-
-
-def compiled_as[Function: Callable[..., object]](
-    source: Callable[..., object],
-) -> Callable[[Function], Function]:
-    """Compile ``source`` in the place of a function that only suits the interpreter."""
-
-    def note(function: Function) -> Function:
-        HELPERS.append(Helper(function, source))
-        return function
-
-    return note
 
 
 def only_compiled[**P](function: Callable[P, None]) -> Callable[P, None]:

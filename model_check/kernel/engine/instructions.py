@@ -9,16 +9,14 @@ from typing import Any
 import numpy as np
 import numpy.typing as npt
 
-from model_check.kernel.engine.compiled import Bits, UInt8s
-
 LANES = 16
 
 
-def prefetch(array: npt.NDArray[Any], at: Bits | int) -> None:
+def prefetch(array: npt.NDArray[Any], at: np.uint64 | int) -> None:
     """Begin to load an item of a flat array into the cache, without waiting for it."""
 
 
-def equal_bytes(array: UInt8s, at: Bits, byte: Bits) -> Bits:
+def equal_bytes(array: npt.NDArray[np.uint8], at: np.uint64, byte: np.uint64) -> np.uint64:
     """For the 16 bytes from a position on: a bit for each that equals the given one."""
     lanes = array.data[at : at + LANES].tobytes()
     bits = 0
@@ -28,7 +26,7 @@ def equal_bytes(array: UInt8s, at: Bits, byte: Bits) -> Bits:
     return np.uint64(bits)
 
 
-def lowest_bit(bits: Bits) -> Bits:
+def lowest_bit(bits: np.uint64) -> np.uint64:
     """The position of the lowest bit that is set; 64 if none is."""
     value = int(bits) | 1 << 64
     return np.uint64((value & -value).bit_length() - 1)

@@ -10,7 +10,7 @@ from llvmlite import ir  # type: ignore[import-untyped]
 from numba.core import cgutils, types
 from numba.extending import intrinsic
 
-from model_check.kernel.engine.compiled import compiled_as
+from model_check.kernel.engine.helpers import compiled_as
 from model_check.kernel.engine.instructions import LANES, equal_bytes, lowest_bit, prefetch
 
 _BYTE = ir.IntType(8)

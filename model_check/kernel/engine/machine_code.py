@@ -12,7 +12,7 @@ import numba
 from numba.extending import overload
 
 from model_check.kernel.engine import intrinsics  # noqa: F401 - adds its helpers
-from model_check.kernel.engine.compiled import Helper
+from model_check.kernel.engine.helpers import Helper
 
 DISPATCHERS: dict[Callable[..., object], Any] = {}
 """By function."""
