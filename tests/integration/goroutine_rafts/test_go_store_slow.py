@@ -18,7 +18,7 @@ FIRST_PLACES = {
     "log-reset-first": ("Node.install", "is cut off by a crash"),
     "no-call-timeout": ("Node.sendEntries", "has been blocked"),
     "page-skips-entry": ("Node.nextPage", "passing runs"),
-    "read-before-noop": ("Node.Read", "answers the read"),
+    "read-before-noop": ("Node.Read", "chooses the index of the read"),
     "segment-start": ("Log.cut", "is skipped"),
     "snapshot-replaced": ("Node.readChunk", ""),
     "torn-tail-kept": ("openJournal", "passing runs"),
