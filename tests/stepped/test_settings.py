@@ -126,6 +126,12 @@ def test_a_refusal_is_no_failure_but_a_panic_is():
     )
 
 
+def test_an_adapter_without_settings_is_not_asked_for_their_defaults():
+    with closing(AdapterServers(setup_of(""))) as servers:
+        assert servers.settings == ()
+        assert servers.with_settings(()).given.adapter.settings == ()
+
+
 def test_a_refused_preset_is_inconclusive():
     assert self_test(setup_of("settings refuses=64").adapter).shortfalls == (
         "the adapter refuses settings=shop: error 10 at init: bad Batch",

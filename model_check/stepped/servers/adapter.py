@@ -218,7 +218,8 @@ class AdapterServers(Servers[AdapterMessage]):
     ) -> Self | None:
         """Return servers with these ``settings``, in the same process; None if the adapter refuses.
         The ``others`` get the library's defaults, or the adapter's fixed values."""
-        if others == "default":
+        # An adapter without settings need not know the option that chooses the defaults.
+        if others == "default" and self._free:
             return self.started(self.setup.age, options_for(settings))
         return self.started(self.setup.age, tuple(setting.as_option for setting in settings))
 
