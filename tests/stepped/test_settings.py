@@ -127,7 +127,7 @@ def test_a_refusal_is_no_failure_but_a_panic_is():
 
 
 def test_an_adapter_without_settings_is_not_asked_for_their_defaults():
-    with closing(AdapterServers(setup_of(""))) as servers:
+    with closing(AdapterServers(setup_of("core"))) as servers:
         assert servers.settings == ()
         assert servers.with_settings(()).given.adapter.settings == ()
 
