@@ -1,6 +1,7 @@
 // This file has the scenes in which the members change. A server learns of a change from its log or from a
 // snapshot, and may forget it again at a restart. Its state does not show that, so it has to lead, or to
-// stand with a majority of the earlier members.
+// stand with a majority of the earlier members. The ways with overlapping removals never count as the goal,
+// since a correct Raft may refuse both.
 
 package main
 
@@ -216,7 +217,6 @@ func (p *planner) removeBothFollowers() {
 	}
 	p.awaitCommit(p.offer(leader), w.unit/3)
 	if write := p.commitAmong(others); write != nil {
-		w.reach(changedMembersScene)
 		p.readEach([]*server{leader}, write)
 		p.awaitAnswers(leader)
 	}
@@ -246,7 +246,6 @@ func (p *planner) changeInTwoTerms() {
 	p.awaitCommit(write, w.unit/3)
 	p.separate(without(others, unreached)...)
 	if p.end(apart); p.commitAmong([]*server{old, unreached}) != nil {
-		w.reach(changedMembersScene)
 		p.readEach([]*server{p.leader}, write)
 		p.awaitAnswers(p.leader)
 	}
