@@ -213,8 +213,8 @@ class _Comparison:
         return None
 
     def _chance_of(self, branch: Branch) -> float:
-        """Return the chance that so many failing runs take a branch that has no part in the
-        failure, by Fisher's exact test."""
+        """Return the p-value of Fisher's exact test: the chance that an innocent branch is in at
+        least as many of the failing runs as ``branch`` is."""
         failing = 1 + len(self._contrast.failing)
         passing = len(self._contrast.passing)
         seen = 1 + self._failing[branch]

@@ -74,8 +74,8 @@ class Harness:
     base_revision: str = ""
     """The commit or the directory from which that adapter is built."""
     identity: UUID = field(default_factory=uuid4, compare=False)
-    """What its copies have in common. Their runs share a loaded adapter, so an edit of the adapter
-    needs a new harness."""
+    """An id that a harness shares with its copies. Runs with one id share a loaded adapter, so an
+    edit of the adapter needs a new harness."""
 
     def with_profile(self, profile: Profile | None) -> Harness:
         """Return the harness that allows the deviations of the user's ``profile``, and the built-in

@@ -15,7 +15,9 @@ def main() -> None:
     parser.add_argument("--styles", nargs="+", choices=STYLES, default=STYLES)
     parser.add_argument("--bugs", nargs="+", choices=["", *BUGS], default=["", *BUGS])
     parser.add_argument("--seeds", nargs="+", type=int, default=range(5))
-    parser.add_argument("--sample", type=int, help="draw so many faulty cells of each kind")
+    parser.add_argument(
+        "--sample", type=int, help="the number of faulty cells to draw for each kind"
+    )
     chosen = parser.parse_args()
     with tempfile.TemporaryDirectory() as folder:
         for kind in chosen.kinds:

@@ -39,7 +39,7 @@ class Interpreter:
 
     is_used: bool = False
     work: int = 0
-    """What it was given to do in this process: see `prepared.MOST_INTERPRETED`."""
+    """The work that Python has done in this process, in the unit of `prepared.MOST_INTERPRETED`."""
 
 
 INTERPRETER = Interpreter()

@@ -9,7 +9,7 @@ class Helper(NamedTuple):
 
     function: Callable[..., object]
     source: Callable[..., object]
-    """What is compiled for it; mostly the function itself."""
+    """The function that Numba compiles in its place. That is usually `function` itself."""
     is_inlined: bool = True
 
 

@@ -49,7 +49,7 @@ def _may_be_prepared() -> bool:
 
 
 def prepare_if_worthwhile(rows: int, nodes: int, deadline: Deadline) -> None:
-    """`prepare`, if expanding so many more rows is too much for the interpreter."""
+    """Call `prepare` if the interpreter would exceed its limit by expanding ``rows`` more rows."""
     if INTERPRETER.is_used:
         INTERPRETER.work += rows * nodes**2
         if INTERPRETER.work > MOST_INTERPRETED:

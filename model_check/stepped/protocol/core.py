@@ -76,7 +76,7 @@ COMMAND = (sys.executable, "-m", "raft_ref.entry.core_adapter")
 _Part = dict[str, Any]
 _type_hints = lru_cache(get_type_hints)
 _ITEMS_PER_STEP = 100
-"""In the cache of steps, so many entries or reads count as one more step."""
+"""The number of entries or reads that take the room of one step in the cache of steps."""
 
 
 def configured(

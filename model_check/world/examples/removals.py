@@ -42,7 +42,7 @@ class _Guess(NamedTuple):
 
 
 class Removals:
-    """What the attempts so far have shown about the items of one example."""
+    """The chance that a finding needs each item of its schedule, given the attempts so far."""
 
     def __init__(self, group: SimilarViolations) -> None:
         self._guesses = [*_first_guesses(group)]
