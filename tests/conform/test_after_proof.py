@@ -137,7 +137,7 @@ def test_a_harmless_deviation_is_allowed_and_the_search_goes_on(tmp_path, monkey
     def briefly_after_a_deviation(self, setup, stack):
         if setup.profile.deviations:
             allowed.extend(deviation.rule.id for deviation in setup.profile.deviations)
-            self._end_of_search.seconds = 1
+            self._work = 1_000
         return search(self, setup, stack)
 
     allowed = []
@@ -147,8 +147,7 @@ def test_a_harmless_deviation_is_allowed_and_the_search_goes_on(tmp_path, monkey
 
 
 @pytest.mark.expensive
-def test_the_search_beside_a_proof_ends_with_it(tmp_path, monkeypatch):
-    monkeypatch.setattr(runs, "SEARCH_SECONDS", ENOUGH_SECONDS)
+def test_the_search_beside_a_proof_ends_with_it(tmp_path):
     with finder_for(write_tinyraft(tmp_path, "full-batch")) as finder:
         assert finder.during_proof([3], lambda: True) is None
         assert finder.during_proof([3], lambda: False).causes
@@ -180,7 +179,7 @@ def test_a_violation_that_only_a_checkpoint_causes_is_not_reported(tmp_path, mon
     def briefly_without_leaps(self, setup, stack):
         attempts.append(self._may_leap)
         if not self._may_leap:
-            self._is_over = runs._after_calls(200)
+            self._work = 200
         return search(self, setup, stack)
 
     monkeypatch.setattr(runs._RunSearch, "_violating_run", briefly_without_leaps)

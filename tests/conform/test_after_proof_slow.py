@@ -2,7 +2,7 @@
 
 import pytest
 
-from model_check.conform.after_proof import lines, runs
+from model_check.conform.after_proof import lines
 from model_check.proof.adapter.result import SizeProof
 from tests.support.failed_proofs import (
     ENOUGH_SECONDS,
@@ -42,8 +42,7 @@ def test_the_condition_that_admits_an_old_acknowledgement_is_named(tmp_path):
     assert line.number + 1 in [place.line for place in cause.location.functions[:3]]
 
 
-def test_the_brief_search_passes_a_correct_raft_and_shows_an_ordinary_bug(tmp_path, monkeypatch):
-    monkeypatch.setattr(runs, "BRIEF_SECONDS", ENOUGH_SECONDS)
+def test_the_brief_search_passes_a_correct_raft_and_shows_an_ordinary_bug(tmp_path):
     with finder_for(write_tinyraft(tmp_path)) as finder:
         assert finder.before_proof([3]) is None
     with finder_for(write_tinyraft(tmp_path, "older-term")) as finder:

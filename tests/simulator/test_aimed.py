@@ -1,6 +1,5 @@
 """The prefixes of the aimed search reach their sizes, and its trials report no correct Raft."""
 
-from itertools import count
 from random import Random
 
 import pytest
@@ -46,22 +45,10 @@ def test_a_prefix_passes_the_number_of_heartbeats():
     assert {29, 30} <= counts
 
 
-class EnoughSteps(Exception):
-    """The search has taken the steps of a test."""
-
-
 @pytest.mark.expensive
 @pytest.mark.parametrize("features", [[], ["noop", "pre_vote", "snapshots", "async_disk"]])
 def test_the_core_passes_all_kinds_of_trials(features):
-    steps = count()
-
-    def before_each():
-        if next(steps) == 2_500:
-            raise EnoughSteps
-
     sizes = {AimedSize(quantity, 9): 1 for quantity in ("term", "index", "batch", "deliveries")}
     aim = Aim(steps=(AimedStep(2, Restart),), sizes=sizes, commands=("a b",))
-    with pytest.raises(EnoughSteps):
-        AimedSearch(
-            [AimedCluster(core(features, required=True), aim)], "0", before_each
-        ).violating_run()
+    cluster = AimedCluster(core(features, required=True), aim)
+    assert AimedSearch([cluster], "0", lambda: None).violating_run(3_000) is None

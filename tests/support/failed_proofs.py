@@ -15,7 +15,7 @@ from model_check.stepped.setup import AdapterSetup
 from model_check.support.deadline import Deadline
 
 ENOUGH_SECONDS = 600
-"""A search takes the same runs on any machine, so a test that expects a finding needs no limit."""
+"""For the experiments that locate a bug, whose result must not depend on the machine."""
 
 
 def line_in_tinyraft(folder: Path, text: str) -> CodeLine:
@@ -49,9 +49,7 @@ def finder_for(command: tuple[str, ...]) -> Iterator[RunFinder]:
         yield RunFinder(setup=setup, session=session, observer=CheckObserver(), deadline=Deadline())
 
 
-def outcome_for(
-    command: tuple[str, ...], *proofs: SizeProof, seconds: float = ENOUGH_SECONDS
-) -> SteppedOutcome | None:
+def outcome_for(command: tuple[str, ...], *proofs: SizeProof) -> SteppedOutcome | None:
     """Return the result of the search after these failed ``proofs``."""
     with finder_for(command) as finder:
-        return finder.for_failed_goals(proofs, seconds)
+        return finder.for_failed_goals(proofs)

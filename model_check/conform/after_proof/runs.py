@@ -13,7 +13,6 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, closing
 from dataclasses import dataclass, replace
 from functools import cached_property
-from itertools import count
 
 from model_check.building.errors import TargetError
 from model_check.building.session import BuildSession
@@ -53,11 +52,11 @@ from spec.monitor.profiles import Profile
 from spec.properties import FIGURE_3, PROPERTY_NAMES
 from spec.rules import RULES_BY_ID
 
-SEARCH_SECONDS = 45.0
-"""The default time after which the search for failed goals gives up."""
-BRIEF_STEPS = 3_000
-BRIEF_SECONDS = 4.0
-"""Before the proof, the smallest cluster gets so many steps, or so much time if it is slow."""
+SEARCH_WORK = 100_000
+"""The work, in steps on a short log, after which the search for failed goals gives up. A limit on
+time would let the verdict depend on the speed of the machine."""
+BRIEF_WORK = 3_000
+"""The same before the proof, for the smallest cluster."""
 SHORTENING_SECONDS = 6.0
 """The time limit on shortening a run, once with its leaps and once without."""
 MOST_SHORTENED_WORK = 3_000
@@ -72,7 +71,7 @@ _OUTSIDE_THE_PROOF = frozenset({*RULES_BY_ID, *PROPERTY_NAMES} - {*RULES, *FIGUR
 @dataclass(frozen=True, kw_only=True)
 class RunFinder:
     """The searches on the adapter of ``setup``. Each returns the outcome of a run that violates a
-    rule or a property, with its location; None if it finds none in its time."""
+    rule or a property, with its location; None if it finds none within its limits."""
 
     setup: AdapterSetup
     session: BuildSession
@@ -86,8 +85,7 @@ class RunFinder:
         """Search clusters of these ``sizes`` briefly, only for what a proof would exclude."""
         for size in sorted(sizes):
             share = 1 if size == min(sizes) else LARGER_CLUSTER_SHARE
-            limits = share * BRIEF_SECONDS, _after_calls(share * BRIEF_STEPS)
-            search = _RunSearch(self, {size: Aim()}, _OUTSIDE_THE_PROOF, *limits)
+            search = _RunSearch(self, {size: Aim()}, _OUTSIDE_THE_PROOF, share * BRIEF_WORK)
             if outcome := self._unless_adapter_fails(search, [SizeProof("", size)]):
                 return outcome
         return None
@@ -99,18 +97,16 @@ class RunFinder:
         proof ``has_ended``."""
         unfinished = Refusal("code that it has not finished", "", None)
         proofs = [SizeProof("", size, refusals=(unfinished,)) for size in sizes]
-        search = _RunSearch(self, self._aims(proofs), _OUTSIDE_THE_PROOF, SEARCH_SECONDS, has_ended)
+        search = _RunSearch(self, self._aims(proofs), _OUTSIDE_THE_PROOF, SEARCH_WORK, has_ended)
         return self._unless_adapter_fails(search, proofs)
 
-    def for_failed_goals(
-        self, proofs: Sequence[SizeProof], seconds: float = SEARCH_SECONDS
-    ) -> SteppedOutcome | None:
+    def for_failed_goals(self, proofs: Sequence[SizeProof]) -> SteppedOutcome | None:
         """Search the cluster of each of these failed ``proofs``. A fault of the adapter is an
         outcome, too."""
         goals = {goal.rule for proof in proofs for goal in proof.failed}
         # The breach of a rule that safety does not need would not explain the failed proof.
         ignored = {rule.id for rule in RULES_BY_ID.values() if rule.serves_liveness} - goals
-        search = _RunSearch(self, self._aims(proofs), frozenset(ignored), seconds)
+        search = _RunSearch(self, self._aims(proofs), frozenset(ignored), SEARCH_WORK)
         try:
             return self._outcome(search, proofs)
         except AdapterFailed as fault:
@@ -166,14 +162,9 @@ class RunFinder:
             return with_locations(outcome, locations, deadline)
 
 
-def _after_calls(most: float) -> Callable[[], bool]:
-    calls = count()
-    return lambda: next(calls) >= most
-
-
 class _RunSearch:
     """One search of ``finder`` with these ``aims``, which are given by their number of servers.
-    It does not check the ``ignored`` rules and properties, and gives up after these ``seconds`` or
+    It does not check the ``ignored`` rules and properties, and gives up after this ``work`` or
     as soon as it ``is_over``."""
 
     def __init__(
@@ -181,14 +172,15 @@ class _RunSearch:
         finder: RunFinder,
         aims: Mapping[int, Aim],
         ignored: frozenset[str],
-        seconds: float,
+        work: float,
         is_over: Callable[[], bool] = lambda: False,
     ) -> None:
         self._aims = aims
         self._ignored = ignored
         self._deadline = finder.deadline
         self._seed = finder.seed
-        self._end_of_search = Deadline(seconds)
+        self._work = work
+        """The work that each attempt may take."""
         self._is_over = is_over
         self._may_leap = any(aim.sizes for aim in aims.values())
 
@@ -196,7 +188,7 @@ class _RunSearch:
         """Return the first finding that no deviation of ``choice`` allows.
 
         Raises:
-            OutOfTime: if there is none in time.
+            OutOfTime: if the search ends without one.
             AdapterFailed: if the adapter is at fault.
         """
         while True:
@@ -233,11 +225,13 @@ class _RunSearch:
             AimedCluster(stack.enter_context(closing(kind(self._setup(setup, size)))), aim)
             for size, aim in self._aims.items()
         ]
-        return AimedSearch(clusters, str(self._seed), self._before_step).violating_run()
+        search = AimedSearch(clusters, str(self._seed), self._before_step)
+        if run := search.violating_run(self._work):
+            return run
+        raise OutOfTime("the search is over")
 
     def _before_step(self) -> None:
         self._deadline.check()
-        self._end_of_search.check()
         if self._is_over():
             raise OutOfTime("the search is over")
 

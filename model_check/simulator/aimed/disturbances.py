@@ -1,8 +1,9 @@
 """Draws the commands of a run, and the *disturbances* between its planned steps.
 
 After a step, its server may compact its log, restart, get an event out of turn, or get an old
-message. The events and messages of the `Aim` are the likeliest. Each run draws its own rates, and
-leaves some faults out (swarm testing), since a frequent fault prevents what other bugs need.
+message, and any server may get a custom event of its adapter. The events and messages of the `Aim`
+are the likeliest. Each run draws its own rates, and leaves some faults out (swarm testing), since a
+frequent fault prevents what other bugs need.
 """
 
 from collections import defaultdict
@@ -14,6 +15,7 @@ from typing import NamedTuple
 from model_check.simulator.aimed.aim import Aim
 from model_check.simulator.aimed.exchanges import kind_of
 from model_check.simulator.chooser import ChosenMoves
+from model_check.simulator.choosers.custom import CustomEventMixer
 from model_check.simulator.run import NEW_COMMAND, Run, SentMessage, delivery_of
 from model_check.simulator.servers import RoutedMessage
 from model_check.simulator.stabilize import background_work, stabilizing
@@ -28,6 +30,8 @@ MOST_ANSWERS = 4
 """The longest exchange that an old message starts."""
 MOST_FLOODED = 8
 """The number of old messages that arrive in a `Disturbances.flood`."""
+CUSTOM_EVENT_SCALE = 2
+"""The factor on the usual rates of custom events, since a trial is short."""
 _EVENTS: dict[type, EnvironmentEvent] = {
     ClientRequest: NEW_COMMAND,
     ElectionTimeout: ElectionTimeout(),
@@ -65,6 +69,7 @@ class Disturbances[MessageT: RoutedMessage]:
         self._old_message_rate = scale * chance.choice((0, 0.1, 0.2, 0.4))
         self._compaction_rate = scale * chance.choice((0, 0.05, 0.2))
         self._aimed_command_rate = chance.choice((0.2, 0.5, 1))
+        self._custom_events = CustomEventMixer(run, chance, scale=CUSTOM_EVENT_SCALE * scale)
 
     def commands(self, count: int) -> list[EnvironmentEvent]:
         """Return this many commands, some of them those of the aim."""
@@ -101,6 +106,7 @@ class Disturbances[MessageT: RoutedMessage]:
             yield from self._event(node, _EVENTS[aimed.event])
         if chance.random() < self._event_rate:
             yield from self._event(chance.choice(run.nodes), chance.choice([*_EVENTS.values()]))
+        yield from self._custom_events.between()
         while chance.random() < self._old_message_rate and (classes := self._old_messages()):
             keys = [key for key in classes if key.receiver == node] or [*classes]
             keys = [key for key in keys if aimed and key.kind == aimed.kind] or keys

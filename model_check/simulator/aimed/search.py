@@ -79,6 +79,12 @@ class _Strategy[MessageT: RoutedMessage](ABC):
         self.work = first_work
         """The work so far, in steps on a short log; infinite if no further trial is possible. It
         begins at an estimate of the first trial, so that an unlikely large size waits."""
+        self.spent = 0.0
+        """The work that was really done."""
+
+    def _spend(self, work: float) -> None:
+        self.work += work
+        self.spent += work
 
     @abstractmethod
     def trial(self) -> Run[MessageT] | None:
@@ -96,7 +102,7 @@ class _GuidedTrials[MessageT: RoutedMessage](_Strategy[MessageT], GuidedSearch[M
 
     def trial(self) -> Run[MessageT] | None:
         """Go on with the search for `GUIDED_STEPS`."""
-        self.work += GUIDED_STEPS * (1 + 2 * REPEATED_SHARE)
+        self._spend(GUIDED_STEPS * (1 + 2 * REPEATED_SHARE))
         return self.violating_run(self.coverage.steps + self.coverage.skipped + GUIDED_STEPS)
 
 
@@ -139,7 +145,7 @@ class _AimedTrials[MessageT: RoutedMessage](_Strategy[MessageT]):
         run = (self._above if is_above else self._chance.choice(self._below)).resume()
         resuming = REPEATED_SHARE * len(run.moves) + RESUMED_LEAP_SHARE * _events_in(run.moves)
         parts = min(1 + int(resuming / WORK_PER_PART), MOST_PARTS) if is_above else 1
-        self.work += resuming + len(run.nodes) * _step_work(run)
+        self._spend(resuming + len(run.nodes) * _step_work(run))
         moves = chain.from_iterable(
             trial_moves(run, self._aim, self._chance, self._batch, None if part else turn)
             for part in range(max(parts, self._parts))
@@ -167,7 +173,7 @@ class _AimedTrials[MessageT: RoutedMessage](_Strategy[MessageT]):
         for move in moves:
             self._before_each()
             run.take(move)
-            self.work += _step_work(run) * (1 + LEAP_SHARE * (_events_in([move]) - 1))
+            self._spend(_step_work(run) * (1 + LEAP_SHARE * (_events_in([move]) - 1)))
             if run.violated is not None or is_spent():
                 break
         return None if run.violated is None else run
@@ -246,9 +252,16 @@ class AimedSearch[MessageT: RoutedMessage]:
             guided = _GuidedTrials(cluster.servers, small * GUIDED_SHARE, seed, before_each)
             self._strategies.append(guided)
 
-    def violating_run(self) -> Run[MessageT]:
-        """Return the first run with a violation. Without one, only ``before_each`` ends this."""
-        while True:
+    @property
+    def spent(self) -> float:
+        """The work so far, in steps on a short log."""
+        return sum(strategy.spent for strategy in self._strategies)
+
+    def violating_run(self, most_work: float) -> Run[MessageT] | None:
+        """Return the first run with a violation; None if no trial that begins before ``most_work``
+        is spent has one."""
+        while self.spent < most_work:
             strategy = min(self._strategies, key=lambda it: it.work / it.share)
             if run := strategy.trial():
                 return run
+        return None

@@ -89,7 +89,7 @@ class CustomEventMixer[MessageT: RoutedMessage]:
     def _mixed(
         self, choose: Callable[[], Iterable[RunMove[MessageT]]]
     ) -> Iterator[RunMove[MessageT]]:
-        yield from self._between()
+        yield from self.between()
         for move in choose():
             node = move.node
             event = move.event
@@ -104,9 +104,9 @@ class CustomEventMixer[MessageT: RoutedMessage]:
             else:
                 yield self._replaced(move)
 
-    def _between(self) -> Iterable[RunMove[MessageT]]:
+    def between(self) -> Iterable[RunMove[MessageT]]:
         """Return the moves of a custom event that is tied to no other move; mostly none."""
-        if not self._happens(1):
+        if self._left <= 0 or not self._happens(1):
             return ()
         drawn = filter(None, (self._random_move() for _ in range(DRAWS)))
         move = min(drawn, key=self._frequency, default=None)

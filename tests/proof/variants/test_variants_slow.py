@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 
 from model_check.cli.main import run
+from model_check.conform.after_proof import runs
 
 pytestmark = pytest.mark.slow("proofs")
 
@@ -44,3 +45,11 @@ def test_a_counter_of_votes_is_proved_for_four_servers():
 def test_an_unsafe_twin_gets_a_real_run(option, rule, capsys):
     assert run(["prove", "core", option, "--servers", "3", "--jobs", "1"]) == 1
     assert re.search(rule, capsys.readouterr().out.splitlines()[0])
+
+
+def test_the_search_after_a_failed_proof_fires_the_timers_of_a_variant(monkeypatch, capsys):
+    monkeypatch.setattr(runs, "BRIEF_WORK", 0)
+    monkeypatch.setattr(runs, "SEARCH_WORK", 30_000)
+    core = "--core=with_messages.py:rumour_smuggles_entries"
+    assert run(["prove", "core", core, "--servers", "3", "--jobs", "1"]) == 1
+    assert re.search("LOG-|CommitStability", capsys.readouterr().out.splitlines()[0])
