@@ -90,3 +90,19 @@ def test_a_bool_role_shows_an_election_after_a_term_without_a_winner(judged, pol
     assert judged(run.state(1, commit=1), polls_states=polls).reached["leaders"] == 0
     run.state(2, term=2).state(3, term=2).state(1, commit=2)
     assert judged(run, polls_states=polls).reached["leaders"] == 1
+
+
+@pytest.mark.parametrize(
+    ("polls", "steps_down", "is_found"),
+    [(True, False, True), (True, True, False), (False, False, False)],
+)
+def test_a_claim_that_outlasts_a_stall_shows_a_second_leader(judged, polls, steps_down, is_found):
+    run = WorldNotes().state(1, term=1, role="leader").restart(1)
+    # Its pre-vote looks like a campaign for term 1, which it may have won again.
+    run.state(1, term=1, role="candidate").state(1, term=2, role="leader")
+    run.state(2, term=2, role="leader").state(3, term=1).state(3, term=2)
+    if steps_down:
+        run.state(1, role="follower")
+    run.note("stall", key="behind", text="server 1 has not caught up")
+    found = judged(run, polls_states=polls).found
+    assert ("ElectionSafety" in (it.rule for it in found)) == is_found

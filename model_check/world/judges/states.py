@@ -39,6 +39,7 @@ from model_check.world.judges.notes import (
     LogChange,
     Note,
     ReportedEntry,
+    StallNote,
     StateNote,
     WorldNote,
     notes_of,
@@ -74,8 +75,8 @@ class ReportedLife:
     """Whether its log has ever lacked its beginning."""
     leads: int | None = None
     """The term of which it is the leader."""
-    claims_since: float | None = None
-    """The time since which it has the role leader in its term, unless it had it in the last too."""
+    claim: StateNote | None = None
+    """The first sample with the role leader in its term, unless it had it in the last too."""
     checked: int = -1
     """The index up to which its committed entries have been compared with those of the others."""
     committed: list[tuple[str, StateNote]] = field(default_factory=list)
@@ -92,9 +93,9 @@ class ReportedLife:
         self.commit = self.commit if note.commit is UNSET else note.commit - commit_excess
         self.applied = self.applied if note.applied is UNSET else note.applied - commit_excess
         if self.role == "leader" and not was_leader:
-            self.claims_since = note.t
+            self.claim = note
         elif self.role != "leader" or note.term is not UNSET:
-            self.claims_since = None
+            self.claim = None
         if self.role != "leader" or self.term != self.leads:
             self.leads = None
 
@@ -166,6 +167,8 @@ class StateJudge:
                 self.running.pop(note.server, None)
             elif type(note) is DiskErrorNote:
                 self._failed.add(note.life_id)
+            elif type(note) is StallNote and is_polled:
+                self._take_lasting_claims(note)
 
     @property
     def findings(self) -> list[RunFinding]:
@@ -254,9 +257,20 @@ class StateJudge:
         """Return whether a server has claimed to lead for longer than a deposed leader would, and
         still runs. After a term without a winner, nothing else may show its election: a role that
         is a bool hides that it was a candidate."""
-        if life.claims_since is None or note.commit is UNSET:
-            return False
-        return 0 < self._timeout <= note.t - life.claims_since
+        return note.commit is not UNSET and self._is_lasting(life.claim, note.t)
+
+    def _is_lasting(self, claim: StateNote | None, now: float) -> bool:
+        return claim is not None and 0 < self._timeout <= now - claim.t
+
+    def _take_lasting_claims(self, stall: StallNote) -> None:
+        """Take each server for elected that has claimed to lead throughout a stall. The second
+        leader of a term may never commit. Only polls show such a claim: a sample of a server's
+        memory may show one that is stuck while it steps down."""
+        for life in self.running.values():
+            claim = life.claim
+            if claim and life.term and life.leads is None and self._is_lasting(claim, stall.t):
+                life.leaderships.append([claim.t, float("inf")])
+                self._elect(life, claim)
 
     def _change_log(self, life: ReportedLife, note: StateNote, change: LogChange) -> list[int]:
         """Apply a change, check it if a leader makes it, and return the indexes of new entries."""
