@@ -12,7 +12,7 @@ from model_check.building.catalogue import libraries
 OVERVIEW = "docs/findings/README"
 FINDINGS = "docs/findings/"
 PEERS = "tests/peers/README"
-"""The page of the older and smaller implementations."""
+"""The page of the other implementations."""
 
 
 def _parent(page: str) -> str | None:

@@ -8,7 +8,6 @@ from typing import NamedTuple
 import pytest
 
 from model_check.cli.main import run
-from model_check.world.examples.attempts import sparing
 from model_check.world.runs import RunManner, run_and_check
 from model_check.world.scenes import scene_seed
 from tests.support.answers import flat
@@ -52,26 +51,11 @@ def built(name, server, tmp_path):
     return program_harness(tmp_path / name, files, server.build)
 
 
-def without_lost_votes_of_ratis(harness, made, directory):
-    """Return the run, or its repetition without the loss of Ratis's file with the term and vote.
-
-    Ratis 3.1.3 renames that file and does not sync the directory, so a power loss can give a term
-    two leaders. No other finding is excused, since any may vanish in a repetition by chance.
-    """
-    forms = {it.form for it in made.world.losses if it.file.endswith("/raft-meta")}
-    has_only_two_leaders = {it.rule for it in made.findings} == {"ElectionSafety"}
-    if not (forms and has_only_two_leaders) or made.inconclusive_reason:
-        return made
-    manner = RunManner(sparing(made, forms))
-    return run_and_check(harness, made.seed, directory, frozenset(), {}, manner)
-
-
 @pytest.mark.parametrize("name", SERVERS)
 def test_a_server_passes_with_safe_settings(name, tmp_path):
     harness = built(name, SERVERS[name], tmp_path)
     for made in runs_of(harness, tmp_path, SERVERS[name].runs):
-        judged = without_lost_votes_of_ratis(harness, made, tmp_path) if made.findings else made
-        assert (judged.findings, judged.inconclusive_reason) == ([], ""), made.seed
+        assert (made.findings, made.inconclusive_reason) == ([], ""), made.seed
 
 
 @pytest.mark.parametrize("name", SERVERS)
@@ -100,6 +84,16 @@ def test_ratis_reads_at_a_deposed_leader_that_has_confirmed_its_commit_index_bef
     seeds = (scene_seed("deposed-leader", 1, timing) for timing in range(10))
     runs = (run_and_check(harness, seed, tmp_path, frozenset()) for seed in seeds)
     assert "LinearizableReads" in (it.rule for made in runs for it in made.findings)
+
+
+def test_ratis_elects_two_leaders_after_it_has_lost_a_rename(tmp_path):
+    """A true bug of 3.1.3: see docs/findings/ratis-loses-its-vote.md."""
+    harness = built("ratis", SERVERS["ratis"], tmp_path)
+    seeds = (scene_seed("restarted-voter", 0, timing) for timing in range(20))
+    options = {"durable_renames": "no"}
+    runs = (run_and_check(harness, seed, tmp_path, frozenset(), options) for seed in seeds)
+    made = next(it for it in runs if "ElectionSafety" in (found.rule for found in it.findings))
+    assert any(loss.file.endswith("/raft-meta") for loss in made.world.losses)
 
 
 def test_libraft_commits_an_entry_that_a_later_leader_lacks(tmp_path, monkeypatch):

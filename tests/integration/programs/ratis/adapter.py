@@ -1,4 +1,8 @@
-"""The adapter for a key-value store on Ratis. Each option is a property of Ratis."""
+"""The adapter for a key-value store on Ratis.
+
+The option ``durable_renames=no`` leaves out the repair of the bug in
+docs/findings/ratis-loses-its-vote.md. Each other option is a property of Ratis.
+"""
 
 from line_protocol import LineProgram
 
@@ -13,7 +17,10 @@ class Ratis(LineProgram):
     servers = 3
 
     def command(self):
-        properties = (f"{name}={value}" for name, value in self.options.items())
+        options = {**self.options}
+        if options.pop("durable_renames", "yes") == "yes":
+            self.environment["LD_PRELOAD"] = "./durable_renames.so"
+        properties = (f"{name}={value}" for name, value in options.items())
         hosts = ",".join(self.hosts.values())
         program = *JAVA, *QUICKLY, "-cp", "store.jar:lib/*", "RatisStore"
         return [*program, self.id, self.dir, hosts, *properties]
