@@ -57,12 +57,12 @@ def run(tmp_path):
 
     Returns its result, and the test files that it gave to pytest. Those of ``failing`` fail.
     """
-    for folder in (".ci", "bin", "docs", "tests/integration", "tests/peers"):
+    for folder in (".ci", "bin", "docs", "tests/peers"):
         (tmp_path / folder).mkdir(parents=True)
     shutil.copy(ROOT / ".ci/slow", tmp_path / ".ci")
     for part in MARKED_PARTS:
         (tmp_path / f"tests/test_{part}_slow.py").write_text(f'pytest.mark.slow("{part}")')
-    (tmp_path / "tests/integration/long.txt").write_text("tests/test_integration_slow.py")
+    (tmp_path / "tests/long.txt").write_text("tests/test_long_slow.py")
     programs = dict.fromkeys(IDLE, "true") | {
         ".ci/run": "pytest tests/test_run_slow.py",
         "bin/pytest": 'echo "$@"; [[ $* != *test_${FAILING}_slow* ]]',
@@ -87,7 +87,7 @@ def test_a_named_part_runs_only_its_own_files(run):
 @pytest.mark.parametrize("failing", ["", "run", "site", "soundness"])
 def test_the_gate_runs_all_its_parts_and_fails_if_one_fails(run, tmp_path, failing):
     result, ran = run("--release", failing=failing)
-    assert {"run", "integration", "quick", "proofs", "site", "soundness"} <= {*ran}
+    assert {"run", "long", "quick", "proofs", "site", "soundness"} <= {*ran}
     assert result.returncode == (1 if failing else 0)
     summary = (tmp_path / "build/results/summary.txt").read_text()
     assert re.findall(r"(?m)^(\w+) .*FAILED", summary) == failing.split()
