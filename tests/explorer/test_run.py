@@ -78,8 +78,9 @@ UNRECORDED = {
     "raft-rs-priority-blocks-elections",
     "raft-rs-read-in-a-joint-of-one",
     "raft-rs-requested-snapshot-never-comes",
+    "ratis-loses-its-vote",
 }
-"""The findings without a run in the explorer: timers, and some stalls."""
+"""The findings without a run in the explorer: timers, some stalls, and those of whole programs."""
 
 
 RECORDED_FINDINGS = sorted(
