@@ -40,8 +40,7 @@ def require_provable(subject: ProofSubject) -> None:
             "no proof takes a variant that declares stored, since the proofs are about whole "
             "entries. raft-ref check tests it"
         )
-    stated = subject.stated
-    if (stated.rules or stated.invariants) and (additions := added_classes(subject)):
+    if subject.stated.has_formulas and (additions := added_classes(subject)):
         raise click.UsageError(
             f"no proof takes a variant that both adds {', '.join(additions)} and states rules or "
             "invariants. raft-ref check tests it; a proof takes either change without the other"
@@ -93,8 +92,7 @@ def prove_with_additions(
 
 def _arguments(subject: ProofSubject, additions: Sequence[str]) -> list[str]:
     """Return the arguments with which `_SERVER` serves ``subject``."""
-    declaring = (subject.core or subject.mutant or "").rpartition(":")[0]
-    arguments = [subject.title, ",".join(additions), declaring]
+    arguments = [subject.title, ",".join(additions), subject.named_core.place]
     arguments.append(subject.core or "raft_ref.node:step")
     place = (subject.mutant or "").rpartition(":")[0]
     for each in subject.record.substitutions if subject.record else ():

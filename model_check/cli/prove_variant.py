@@ -20,6 +20,7 @@ from model_check.plan.features import ALL_FEATURES
 from model_check.proof.answer import proof_answer, theorem_answer
 from model_check.proof.core.prove import CoreProof
 from model_check.proof.core.subject import ProofSubject
+from model_check.proof.failure import prove_or_explain
 from model_check.proof.prove import ProofResult
 from model_check.proof.report import ProveReport, prove_report
 from model_check.proof.solvers import SolverName
@@ -27,6 +28,7 @@ from model_check.proof.variant import PROPERTIES, prove_rules
 from model_check.raft.bounds import Bounds
 from model_check.raft.setup import Setup
 from model_check.support.deadline import Deadline
+from spec.proof.obligations import Theory
 from spec.proof.stated import REPLACEABLE
 from spec.proof.variant import VariantTheory
 from spec.rules import RULES_BY_ID
@@ -37,26 +39,31 @@ _GUIDE = 'see "Replace a rule" in docs/how-to/change-the-protocol.md'
 def prove_variant(
     subject: ProofSubject, solvers: tuple[SolverName, ...], jobs: int, deadline: Deadline, seed: int
 ) -> tuple[Answer, ProveReport]:
-    """Return the answer and the report on a variant with rules of its own, without features."""
-    theory = VariantTheory(stated=subject.stated)
+    """Return the answer and the report on a variant with rules or sizes, without features."""
+    stated = subject.stated
+    # Raft's own proof also covers other quorums than majorities.
+    theory = VariantTheory(stated=stated) if stated.has_formulas else Theory()
     core = core_proof(subject, frozenset(), solvers, jobs, deadline, seed, is_asynchronous=False)
     proof = ProofResult((), 0, 0)
     failure = None
     if core.verdict != "violated" and deadline.ended is None:
         with live_status("proving the rules") as update:
-            proof, failure = prove_rules(
-                theory,
-                solvers,
-                deadline,
-                seed,
-                lambda done, of: update(f"{done} of {of} obligations settled"),
+
+            def on_progress(done: int, of: int) -> None:
+                update(f"{done} of {of} obligations settled")
+
+            proof, failure = (
+                prove_rules(theory, solvers, deadline, seed, on_progress)
+                if isinstance(theory, VariantTheory)
+                else prove_or_explain(
+                    (theory,), PROPERTIES, solvers, jobs, deadline, seed, on_progress
+                )
             )
     refuted = failure.obligation.name if failure and failure.example else None
     report = prove_report(proof, PROPERTIES, theory, solvers, seed, None, core, refuted)
     of_rules = proof_answer(proof, PROPERTIES, theory, None, failure, deadline.ended)
     answer = theorem_answer(core, proof, of_rules)
     if failure and core.verdict == "proved":
-        stated = subject.stated
         own = f"its own {stated.names}" if stated.rules else "the rules"
         answer = replace(
             answer,
@@ -81,7 +88,9 @@ def with_consequence(
     subject = core.subject
     broken = core.breach.rule if core.breach else None
     is_open = is_in_doubt or (broken in REPLACEABLE and not core.quorums)
-    if not (is_open and subject.named_core.is_own) or deadline.ended:
+    # Only the prover can combine a core with a mutant.
+    can_search = subject.named_core.is_own and not (subject.core and subject.mutant)
+    if not (is_open and can_search) or deadline.ended:
         return answer
     with live_status("searching for a run that breaks a property"):
         servers = max(len(core.breach.config.servers), 3) if core.breach else None

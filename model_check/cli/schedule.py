@@ -21,6 +21,7 @@ from model_check.cli.conform_shared import JudgeOptions
 from model_check.cli.options.building import build_session
 from model_check.cli.options.groups import group_field, pass_options
 from model_check.cli.options.project import project_use
+from model_check.cli.options.settings import completed_setup
 from model_check.cli.options.usage import as_usage_error, given, refuse
 from model_check.cli.progress import ShownProgress
 from model_check.cli.saved_runs import ReplayedCore, read_run, read_schedule, replay_saved
@@ -28,14 +29,12 @@ from model_check.cli.verbose import is_verbose, verbose_option
 from model_check.conform.locations import located
 from model_check.conform.options import CheckOptions
 from model_check.conform.replay import replay, saved_label, scheduled_setup, with_simplest_settings
-from model_check.core_check.answer import replay_answer, schedule_answer
+from model_check.core_check.answer import replay_answer
 from model_check.core_check.report import SavedReport
 from model_check.findings.signature import Baseline
-from model_check.kernel.counterexample import replay as replay_actions
-from model_check.output.answer import Answer
+from model_check.output.answer import Row
 from model_check.raft.bounds import Bounds
 from model_check.raft.named_core import NamedCore
-from model_check.raft.variants import additions_of
 from model_check.stepped.protocol import core as mutant_adapter
 from model_check.stepped.protocol.schedule import Schedule
 from model_check.stepped.schedules.parser import parse_text_schedule
@@ -88,24 +87,29 @@ def schedule_command(judged: _ScheduleOptions, /, *, path: Path) -> int:
     if isinstance(schedule, Schedule):
         raise click.UsageError(f"{path} has the payloads of an adapter: name it after --")
     schedule = judged.replayed.of_schedule(schedule, path)
-    if additions_of(NamedCore.among(schedule.options)).properties:
-        return give_answer(_answer_on_variant(schedule))
     setup = judged.setup_within(Bounds())
     options = schedule.options | dict(setup.adapter.options)
     with as_usage_error():
         mutant_adapter.configured(schedule.servers, options, schedule.voters)
-    return _play(judged, replace(schedule, options=options), setup)
+    schedule = replace(schedule, options=options)
+    if (named := NamedCore.among(options)).is_own:
+        return _play_on_own_core(judged, schedule, setup, named)
+    return _play(judged, schedule, setup)
 
 
-def _answer_on_variant(schedule: TextSchedule) -> Answer:
-    """Judge ``schedule`` on the core itself: no adapter shows what a variant's properties read."""
-    from model_check.explorer.schedules import on_core  # few schedules need it
+def _play_on_own_core(
+    judged: JudgeOptions, schedule: TextSchedule, setup: AdapterSetup, named: NamedCore
+) -> int:
+    """`_play` ``schedule`` on the user's code, by the variant of Raft that it may declare."""
+    from model_check.cli import schedule_variant  # few schedules need it
 
-    with as_usage_error():
-        cluster, played = on_core(schedule)
-        core, mutant = cluster.named_core
-        setup = replace(cluster.setup(), core=core, mutant=mutant, any_events=True, rules=True)
-    return schedule_answer(setup, replay_actions(setup.system(), played.actions), played.unmet)
+    judged.sinks.require_usable()
+    chosen = completed_setup(judged.space, Bounds(), core=named.core, mutant=named.mutant)
+    if exit_code := schedule_variant.reported_violation(schedule, chosen, judged.sinks):
+        return exit_code
+    space = replace(setup.space, ignored=schedule_variant.own_names(chosen.additions))
+    caveats = schedule_variant.own_caveats(chosen)
+    return _play(judged, schedule, replace(setup, space=space), caveats=caveats)
 
 
 @click.command("conform replay", cls=LongCommand)
@@ -154,6 +158,7 @@ def _play(
     named: AdapterSetup,
     baseline: Baseline = (),
     bugs: Sequence[KnownBug] = (),
+    caveats: Sequence[Row] = (),
 ) -> int:
     """Play ``schedule`` on the adapter of ``named``, write the outcome, and return the exit
     code. ``bugs`` are the known bugs for which the schedule is stored."""
@@ -170,7 +175,8 @@ def _play(
     outcome = replace(outcome, work=replace(outcome.work, bugs_of_schedule=bugs))
     outcome = located(outcome, build_session(), ShownProgress())
     # Only the short answer names simpler settings, and the search for them takes seconds.
-    return judged.sinks.write(outcome if is_verbose() else with_simplest_settings(outcome))
+    outcome = outcome if is_verbose() else with_simplest_settings(outcome)
+    return judged.sinks.write(outcome, caveats=caveats)
 
 
 def schedule_path(argument: Path, target: Target) -> Path:

@@ -4,7 +4,8 @@
 those commands: it turns the outcome of the check into an answer, prints that, and saves the runs.
 """
 
-from dataclasses import dataclass
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -27,6 +28,7 @@ from model_check.conform.report import report_of
 from model_check.conform.stepped import SteppedOutcome, SteppedWork
 from model_check.explain.pytest_file import Redoing, as_adapter_pytest
 from model_check.explain.runs import Rendering, as_mermaid
+from model_check.output.answer import Row
 from model_check.stepped.schedules.interpreter import PlayedSchedule
 from model_check.stepped.schedules.writer import schedule_text
 
@@ -57,8 +59,10 @@ class Sinks:
         *,
         schedule_path: str | None = None,
         junit_path: Path | None = None,
+        caveats: Sequence[Row] = (),
     ) -> int:
-        """Give the answer on ``outcome``, save its runs, and return the exit code.
+        """Give the answer on ``outcome`` with further ``caveats``, save its runs, and return the
+        exit code.
 
         Raises:
             click.ClickException: if the adapter has failed only because of an ``--option``.
@@ -68,6 +72,7 @@ class Sinks:
         if stepped and stepped.verdict == "adapter-failed":
             refuse_bad_options(stepped.work.setup.adapter, stepped.failure)
         answer = answer_of(outcome, run_paths(stepped, schedule_path) if stepped else {})
+        answer = replace(answer, caveats=[*answer.caveats, *caveats])
         command = click.get_current_context().command.name or ""
         exit_code = give_answer(
             answer,

@@ -92,7 +92,7 @@ def replay_answer(saved: SavedReport, run: RaftReplay, verdict: ReplayVerdict) -
     if run.violation is not None:
         is_other = run.violation.property != violated
         note = f"the run was saved for another violation, {violated}" if is_other else ""
-        return replace(_violating_run(setup, run), caveats=[("note", note)])
+        return replace(violating_run_answer(setup, run), caveats=[("note", note)])
     reason = f"it takes all {len(run.moments)} steps"
     if run.not_enabled is not None:
         reason = why_unreproduced(run)
@@ -108,20 +108,8 @@ def replay_answer(saved: SavedReport, run: RaftReplay, verdict: ReplayVerdict) -
     return answer
 
 
-def schedule_answer(setup: Setup, run: RaftReplay, unmet: str) -> Answer:
-    """Return the answer on a schedule's ``run``, which may end at an ``unmet`` expectation."""
-    caveats = [own_properties_caveat(setup.own_properties)]
-    if run.violation is not None:
-        return replace(_violating_run(setup, run), caveats=caveats)
-    return Answer(
-        verdict="inconclusive" if run.not_enabled else "violated" if unmet else "holds",
-        headline=unmet or why_unreproduced(run),
-        checked=f"{setup.named_core}: one run",
-        caveats=caveats,
-    )
-
-
-def _violating_run(setup: Setup, run: RaftReplay) -> Answer:
+def violating_run_answer(setup: Setup, run: RaftReplay) -> Answer:
+    """Return the answer on one ``run`` that ends in a violation."""
     explained = explain_run(setup, run)
     return Answer(
         verdict="violated",

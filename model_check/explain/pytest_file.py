@@ -16,12 +16,16 @@ from model_check.findings.stall import Stall
 from model_check.kernel.actions import Action, Occur
 from model_check.kernel.monitor import Violation
 from model_check.raft.check import RaftReplay, Setup, reference_reach
+from model_check.raft.custom_events import as_custom
 from model_check.raft.monitored import core_steps
+from model_check.raft.variants import names_of
 from model_check.simulator.bursts import counted_texts, counter_in
 from raft_ref import role_name
 from raft_ref.disk import WriteCompleted
 from raft_ref.support.text import printable
 from spec.monitor.run import rule_violations
+
+_SHIPPED = "raft_ref.", "model_check.kernel."
 
 
 def as_pytest(setup: Setup, run: RaftReplay) -> str:
@@ -34,10 +38,6 @@ def as_pytest(setup: Setup, run: RaftReplay) -> str:
     stall = run.violation if isinstance(run.violation, Stall) else None
     actions = [moment.action for moment in run.moments[: stall.begins if stall else None]]
     kinds = {type(action).__name__ for action in actions} or {"Occur"}
-    names = ", ".join(sorted(_core_names(actions) | (set() if run.violation else {"role_name"})))
-    imports = [f"from raft_ref import {names}"] if names else []
-    if setup.age is not None:
-        imports.insert(0, "from model_check.raft.age import ClusterAge")
     function = "kernel.counterexample import replay"
     call = "replay(setup.system(), actions)"
     if stall is not None:
@@ -45,20 +45,41 @@ def as_pytest(setup: Setup, run: RaftReplay) -> str:
         call = (
             f"replay_healed(setup, actions, down={sorted(stall.down)}, workload={stall.workload!r})"
         )
-    if any(isinstance(action, Occur) and action.event == WriteCompleted() for action in actions):
-        imports.append("from raft_ref.disk import WriteCompleted")
     return _TEST.format(
         core=_in_docstring(str(setup.named_core)).strip(),
         function=function,
         call=call,
         system_names=", ".join(sorted(kinds)),
-        core_imports="\n".join(imports),
+        core_imports="\n".join(_imports(setup, run, actions)),
         test=_test_name(run.violation),
         about=_test_docstring(run.violation),
         setup=_wrapped_code(f"setup = {_setup_code(setup)}", 4),
         actions="\n".join(_wrapped_code(f"{item},", 8) for item in _actions_code(actions)),
         assertions=indent("\n".join(_assertions(setup, run, len(actions))), "    "),
     )
+
+
+def _imports(setup: Setup, run: RaftReplay, actions: Sequence[Action[Any, Any]]) -> Iterator[str]:
+    """Yield the lines that bind the names in the code of ``setup``, ``actions`` and assertions."""
+    events = [action.event for action in actions if isinstance(action, Occur)]
+    classes = {*_classes_in(actions)}
+    of_core = {it.__name__ for it in classes if getattr(raft_ref, it.__name__, None) is it}
+    own = {it.__name__ for it in classes if not it.__module__.startswith(_SHIPPED)}
+    own &= names_of(setup.named_core).keys()
+    if setup.age is not None:
+        yield "from model_check.raft.age import ClusterAge"
+    if any(map(as_custom, events)):
+        yield "from model_check.raft.custom_events import custom_event"
+    if own:
+        yield "from model_check.raft.own_core import globals_for"
+    if names := of_core | (set() if run.violation else {"role_name"}):
+        yield f"from raft_ref import {', '.join(sorted(names))}"
+    if WriteCompleted() in events:
+        yield "from raft_ref.disk import WriteCompleted"
+    if own:
+        # A plain import of the user's file would give other classes than those that the run uses.
+        yield f"\nOWN = globals_for({setup.core or setup.mutant!r})"
+        yield from (f'{name} = OWN["{name}"]' for name in sorted(own))
 
 
 def _assertions(setup: Setup, run: RaftReplay, length: int) -> Iterator[str]:
@@ -235,7 +256,7 @@ def _test_name(violation: Violation | None) -> str:
     if violation is None:
         return "run"
     words = re.findall("[A-Z]+(?![a-z])|[A-Z][a-z]*", violation.property)
-    return "_".join(words).lower()
+    return "_".join(words).lower() or violation.property
 
 
 def _setup_code(setup: Setup) -> str:
@@ -271,11 +292,13 @@ def _wrapped(text: str, indentation: int) -> str:
     )
 
 
-def _core_names(value: object) -> set[str]:
-    """Return the names to import from `raft_ref` for the `repr` of ``value``."""
-    if isinstance(value, list | tuple):
-        return {name for item in value for name in _core_names(item)}
-    if not is_dataclass(value):
-        return set()
-    class_names = {type(value).__name__} if hasattr(raft_ref, type(value).__name__) else set()
-    return class_names.union(*(_core_names(getattr(value, field.name)) for field in fields(value)))
+def _classes_in(value: object) -> Iterator[type]:
+    """Yield the dataclasses that the `repr` of ``value`` names."""
+    if custom := as_custom(value):
+        yield from _classes_in(custom.like)
+    elif isinstance(value, list | tuple):
+        for item in value:
+            yield from _classes_in(item)
+    elif is_dataclass(value):
+        yield type(value)
+        yield from _classes_in([getattr(value, field.name) for field in fields(value)])

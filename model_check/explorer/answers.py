@@ -40,6 +40,7 @@ from model_check.explorer.scenarios import SCENARIOS
 from model_check.explorer.search import MOST_SECONDS, VIOLATION, nearest
 from model_check.explorer.subjects import ExploredSubject, core_subject, subject_without
 from model_check.explorer.traces import TracedRun, traced_run
+from model_check.kernel.contracts import ContractError
 from model_check.kernel.means import EngineName
 from model_check.pages.environment import environment
 from model_check.raft.mutants.catalogue import ALL_MUTANTS, breaking
@@ -105,6 +106,9 @@ class ExplorerPages:
         except AdapterFailed as failed:
             status = HTTPStatus.BAD_GATEWAY
             part = error.render(title="The adapter failed", error=failed)
+        except ContractError as broken:
+            status = HTTPStatus.BAD_GATEWAY
+            part = error.render(title="Your code cannot be checked", error=broken)
         whole = self.templates.get_template("explorer.html.j2")
         return PageAnswer(status, part if is_part else whole.render(part=part, script="explorer"))
 

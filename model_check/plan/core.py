@@ -87,9 +87,10 @@ class CoreSubject(Subject[CheckResult]):
         self.excluded |= (without & ALL_FEATURES) - self.declared
         if PROGRESS in without:
             self.space = replace(self.space, ignored=self.space.ignored | {PROGRESS})
-        if sizes := self.additions.stated.sizes:
-            # The variant is meant for these sizes only, so its members do not change either.
+        stated = self.additions.stated
+        if sizes := stated.sizes:
             self.fixed_servers = min((it for it in sizes if it >= 3), default=max(sizes))
+        if sizes or stated.rules:  # both presume that the members never change
             self.excluded |= frozenset(MEMBERSHIP) - self.declared
         self.features = self._features_to_check()
 

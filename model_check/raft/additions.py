@@ -5,7 +5,7 @@ already know how to handle.
 """
 
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import astuple, is_dataclass
 
 from model_check.raft.custom_events import EventDeclaration
@@ -13,7 +13,7 @@ from model_check.raft.own_properties import OwnProperty, own_property
 from model_check.raft.stored_entries import StoredEntries
 from raft_ref import NodeState
 from raft_ref.event_kinds import EVENT_KINDS
-from raft_ref.features import FEATURES
+from raft_ref.features import FEATURES, MEMBERSHIP
 from raft_ref.support.signatures import signature_of
 from spec import Variant
 from spec.proof.stated import StatedRules
@@ -56,6 +56,18 @@ class Additions:
     def new_properties(self) -> tuple[OwnProperty, ...]:
         """The properties that replace no built-in one."""
         return tuple(each for each in self.properties.values() if each.replaces is None)
+
+    def require_support(self, features: Iterable[str]) -> None:
+        """Refuse ``features`` with which the variant's rules would misjudge a step.
+
+        Raises:
+            ValueError: if there is one.
+        """
+        if self.stated.rules and not MEMBERSHIP.isdisjoint(features):
+            raise ValueError(
+                f"the variant's own {self.stated.names} cannot be checked while members change, "
+                "since a formula presumes fixed servers: leave out membership changes"
+            )
 
     def _check_fields(self) -> None:
         initial: object = self.variant.initial

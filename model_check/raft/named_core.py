@@ -56,10 +56,14 @@ class NamedCore(NamedTuple):
         return shlex.join(self.arguments)
 
     @property
+    def place(self) -> str:
+        """The file or module of the user's code, which may declare a variant; empty without one."""
+        return (self.core or self.mutant or "").rpartition(":")[0]
+
+    @property
     def file(self) -> Path | None:
         """The file of ``FILE.py:FUNCTION``; None for any other name."""
-        place = (self.core or self.mutant or "").rpartition(":")[0]
-        return Path(place) if place.endswith(".py") else None
+        return Path(self.place) if self.place.endswith(".py") else None
 
     def below(self, directory: Path) -> NamedCore:
         """Return this name with its relative `file` taken from ``directory``."""

@@ -109,6 +109,7 @@ class Setup:
         if self.core is not None and self.mutant is not None:
             raise ValueError("choose a core or a mutant: mutants change the reference core")
         self.node()
+        self.additions.require_support(self.bounds.features)
         known = self.property_names
         if unknown := [name for name in self.properties if name not in known]:
             raise ValueError(f"no property {unknown[0]!r}; there are {', '.join(known)}")

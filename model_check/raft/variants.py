@@ -18,7 +18,7 @@ def variant_of(named: NamedCore) -> Variant:
     Raises:
         ValueError: if the file cannot be loaded, or its declaration is wrong.
     """
-    return variant_in(names_of(named), (named.core or named.mutant or "").rpartition(":")[0])
+    return variant_in(names_of(named), named.place)
 
 
 def names_of(named: NamedCore) -> Mapping[str, object]:
@@ -62,7 +62,7 @@ def variant_in(names: Mapping[str, object], place: str) -> Variant:
 
 @cache
 def _additions(named: NamedCore, _loaded: int) -> Additions:
-    return Additions(variant_of(named), (named.core or named.mutant or "").rpartition(":")[0])
+    return Additions(variant_of(named), named.place)
 
 
 def additions_of(named: NamedCore) -> Additions:

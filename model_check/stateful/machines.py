@@ -7,6 +7,8 @@ import os
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import replace
 from difflib import get_close_matches
+from functools import partial
+from inspect import unwrap
 from typing import TYPE_CHECKING, Any
 
 from model_check.raft.additions import NO_ADDITIONS, Additions
@@ -79,13 +81,14 @@ def step_machine(
     if mutant is None:
         _check_signature(step)
         place = getattr(step, "__module__", None) or "step"
-        declared = variant or variant_in(getattr(step, "__globals__", {}), place)
+        declared = variant or variant_in(_globals_of(step), place)
         additions = Additions(declared, place)
     elif step is None and variant is None:
         additions = additions_of(NamedCore(mutant=mutant))
     else:
         raise TypeError("mutant names a file that has the code: leave out step and variant")
     required, drawn = _features(features, optional)
+    additions.require_support((*required, *drawn))
     setup = checked_setup(network, only, ignore, profile, additions)
     setup = (
         replace(setup, mutant=mutant) if step is None else StepSetup.like(setup, step, additions)
@@ -97,6 +100,13 @@ def step_machine(
 def require_hypothesis() -> None:
     """Raise `ImportError` if hypothesis is not installed."""
     import model_check.raft.strategies  # noqa: F401 - it says how to install hypothesis
+
+
+def _globals_of(step: Any) -> Mapping[str, object]:
+    """The globals of the module that defines ``step``, whatever wraps it."""
+    while isinstance(step := unwrap(step), partial):
+        step = step.func
+    return getattr(step, "__globals__", {})
 
 
 def _check_signature(step: object) -> None:

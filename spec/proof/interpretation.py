@@ -87,6 +87,10 @@ def entry_and_set_symbols(undefined: Undefined) -> dict[str, object]:
 def message_symbols(undefined: Undefined, servers: frozenset[NodeId]) -> dict[str, object]:
     """The functions on messages among these servers, by name."""
 
+    def kind(message: Message) -> int:
+        """A variant's subclass counts as its base, and its new messages are of no known kind."""
+        return next((at for at, it in enumerate(KINDS) if isinstance(message, it)), len(KINDS))
+
     def last_new_index(message: Message) -> Index:
         if not isinstance(message, AppendEntries):
             return undefined.number
@@ -109,7 +113,7 @@ def message_symbols(undefined: Undefined, servers: frozenset[NodeId]) -> dict[st
         return lambda message: getattr(message, name, otherwise)
 
     return {
-        "kind": lambda message: (*KINDS, type(message)).index(type(message)),
+        "kind": kind,
         "message_term": field("term"),
         "last_new_index": last_new_index,
         "sent_entry": sent_entry,

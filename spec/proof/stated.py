@@ -108,7 +108,12 @@ class StatedRules:
         return cls(replaced, own, _sizes(servers))
 
     def __bool__(self) -> bool:
-        return bool(self.rules or self.invariants or self.sizes)
+        return self.has_formulas or bool(self.sizes)
+
+    @property
+    def has_formulas(self) -> bool:
+        """Whether it states more than sizes, and so needs its own proof of the rules."""
+        return bool(self.rules or self.invariants)
 
     @property
     def names(self) -> str:

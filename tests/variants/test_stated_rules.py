@@ -11,6 +11,8 @@ from model_check import step_machine
 from model_check.cli.explore_saved import open_on_core
 from model_check.cli.main import run
 from model_check.cli.saved_runs import ReplayedCore
+from model_check.plan.core import CoreSubject
+from raft_ref.features import MEMBERSHIP
 from tests.proof.variants import early_commit
 
 pytestmark = pytest.mark.expensive
@@ -60,3 +62,67 @@ def test_the_explorer_judges_by_the_stated_rule(tmp_path, capsys):
     allowed = page_of(report, mutant_of(tmp_path / "right", SOURCE))
     assert "the variant's own rule" not in allowed
     assert "Your own: A follower commits what its leader has committed, or" in allowed
+
+
+RESTATED = """
+from dataclasses import asdict, dataclass
+
+from raft_ref import RequestVote, Send, Transition
+from raft_ref import step as original
+from spec import Variant
+from spec.proof.guards import GUARDS
+from spec.proof.logic.formulas import And, Equal, Exists, Or
+from spec.proof.stated import REPLACEABLE
+
+
+@dataclass(frozen=True, kw_only=True)
+class Ask(RequestVote):
+    priority: int = 0
+
+
+def subclassed(output):
+    is_request = isinstance(output, Send) and isinstance(output.message, RequestVote)
+    return Send(Ask(**asdict(output.message))) if is_request else output
+
+
+def step(config, state, event):
+    done = original(config, state, event)
+    return Transition(done.state, tuple(map(subclassed, done.outputs)))
+
+
+def term_monotonic(step):
+    is_late = lambda term: Or(step.event.is_restart, step.before.current_term <= term)
+    return Exists(("Int",), lambda term: And(Equal(term, step.after.current_term), is_late(term)))
+
+
+rules = {name: GUARDS[name] for name in REPLACEABLE}
+variant = Variant(rules=rules | {"TERM-MONOTONIC": term_monotonic})
+"""
+
+
+@pytest.fixture
+def restated(tmp_path):
+    """A core with a subclass of a message, which states each of Raft's rules as its own."""
+    (path := tmp_path / "mine.py").write_text(RESTATED)
+    return f"{path}:step"
+
+
+def test_rafts_own_formulas_allow_a_subclass_and_a_term_beyond_the_log(restated):
+    bounds = "--servers=2", "--max-term=3", "--max-log=0", "--engine=reference"
+    assert run(["check", f"--core={restated}", "--rules", *bounds]) == 0
+
+
+def test_stated_rules_are_not_checked_while_members_change(restated, tmp_path, capsys):
+    assert run(["check", f"--core={restated}", "--max-term=1", "--membership=single"]) == 2
+    assert "presumes fixed servers" in " ".join(capsys.readouterr().err.split())
+    mutant = mutant_of(tmp_path, SOURCE.replace(", servers=3", ""))
+    with pytest.raises(ValueError, match="presumes fixed servers"):
+        step_machine(mutant=mutant, optional=["joint_consensus"])
+    assert CoreSubject(mutant=mutant).features.isdisjoint(MEMBERSHIP)
+
+
+@pytest.mark.parametrize(("source", "code"), [(SOURCE, 0), (TOO_STRICT, 1)], ids=["own", "strict"])
+def test_a_schedule_is_judged_by_the_stated_rule(source, code, tmp_path, capsys):
+    (schedule := tmp_path / "run.txt").write_text("timeout 1\nsettle\nrequest 1\nsettle\n")
+    assert run(["schedule", str(schedule), f"--mutant={mutant_of(tmp_path, source)}"]) == code
+    assert "your rules COMMIT-CLAIMED" in " ".join(capsys.readouterr().out.split())

@@ -2,8 +2,10 @@
 
 import json
 from dataclasses import replace
+from functools import cache, partial
 from html import unescape
 from pathlib import Path
+from urllib.parse import urlencode
 
 import pytest
 from hypothesis import settings
@@ -13,11 +15,13 @@ from model_check import step_machine
 from model_check.cli.explore_saved import open_on_core
 from model_check.cli.main import run
 from model_check.cli.saved_runs import ReplayedCore
+from model_check.explorer.answers import ExplorerPages
 from model_check.kernel.contracts import ContractError
 from model_check.kernel.means import Means
 from model_check.raft.additions import Additions
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import check
+from model_check.raft.named_core import NamedCore
 from model_check.raft.setup import Setup, StepSetup
 from raft_ref import step as reference_step
 from spec import Variant
@@ -166,3 +170,73 @@ def test_a_restart_that_loses_the_fields_is_refused():
     setup = StepSetup.like(SMALL, reference_step, Additions(Variant(initial=epochs.State())))
     with pytest.raises(ContractError, match=r"on Restart, .* return a State"):
         check(setup, means=REFERENCE)
+
+
+NEVER_CAMPAIGNS = """
+from raft_ref import ElectionTimeout, Transition
+from raft_ref import step as original
+from spec import Variant
+
+
+def step(config, state, event):
+    is_ignored = isinstance(event, ElectionTimeout)
+    return Transition(state) if is_ignored else original(config, state, event)
+
+
+def has_no_term(state):
+    "No server gets a term."
+    return state.current_term == 0
+
+
+variant = Variant(properties=[has_no_term])
+"""
+
+
+@pytest.mark.expensive
+def test_a_schedule_shows_the_stall_of_a_variant_with_a_property(tmp_path, capsys):
+    (core := tmp_path / "mine.py").write_text(NEVER_CAMPAIGNS)
+    (schedule := tmp_path / "run.txt").write_text("timeout 1\nsettle\nheal\n")
+    assert run(["schedule", str(schedule), f"--core={core}:step"]) == 1
+    answer = capsys.readouterr().out
+    assert answer.startswith("violated: Progress")
+    assert "has_no_term" in answer
+
+
+@pytest.mark.expensive
+@pytest.mark.parametrize(("chosen", "code"), [([], 1), (["--property=LogMatching"], 0)])
+def test_a_schedule_of_a_variant_takes_the_usual_options(chosen, code, tmp_path):
+    path = file_with(tmp_path, epochs, "variant = replace(variant, properties=[some_server_lags])")
+    schedule, report = tmp_path / "run.txt", tmp_path / "run.json"
+    assert run(["check", f"--core={path}:step", *OPTIONS, f"--save-schedule={schedule}"]) == 1
+    assert run(["schedule", str(schedule), f"--json={report}", *chosen]) == code
+    assert json.loads(report.read_text())["answer"]["status"] == ["passed", "failed"][code]
+
+
+@pytest.mark.expensive
+@pytest.mark.parametrize(
+    ("module", "false"), [(epochs, "some_server_lags"), (stamps, "followers_hold_no_late_entry")]
+)
+def test_a_generated_test_has_the_timers_and_classes_of_a_variant(module, false, tmp_path, capsys):
+    path = file_with(tmp_path, module, f"variant = replace(variant, properties=[{false}])")
+    assert run(["check", f"--core={path}:step", *OPTIONS, "--show=pytest"]) == 1
+    generated = {}
+    exec(capsys.readouterr().out, generated)  # noqa: S102 - the test that was just printed
+    with pytest.raises(AssertionError) as failure:
+        generated[f"test_{false}"]()
+    assert failure.traceback[-1].locals["run"].violation.property == false
+
+
+@pytest.mark.parametrize("wrapped", [cache, partial, lambda step: partial(cache(step))])
+def test_the_stateful_test_finds_the_variant_of_a_wrapped_step(wrapped):
+    machine = step_machine(wrapped(epochs.step))
+    assert machine.implementation.setup.additions.variant is epochs.variant
+
+
+def test_the_explorer_says_that_a_property_raises(tmp_path):
+    extra = (
+        'def raises(state):\n    """It fails."""\n    return state.current_term == 0 or 1 / 0\n'
+        "variant = replace(variant, properties=[raises])"
+    )
+    named = NamedCore(f"{file_with(tmp_path, epochs, extra)}:step")
+    query = urlencode({**named.settings, "run": "timeout-1"})
+    assert "ZeroDivisionError" in ExplorerPages(own=named).answer(query).html

@@ -8,6 +8,7 @@ from model_check.conform.proving.outcome import ProofOutcome
 from model_check.output.answer import Answer
 from model_check.proof.core.answer import own_property_rows
 from model_check.proof.core.subject import ProofSubject
+from model_check.proof.variants.additions import added_entry_classes
 
 _RESTARTS = "A server restarts with the field `persistent` of its state, and loses all others."
 _OF_A_FAILURE = "raft-ref check tests the properties themselves, which ask less than the rules"
@@ -26,12 +27,16 @@ def variant_answer(
     if outcome.verdict != "proved":
         advice = "; ".join(filter(None, [answer.advice.partition("; ")[0], _OF_A_FAILURE]))
         return replace(answer, caveats=[why, *answer.caveats], advice=advice)
+    entries = " and ".join(added_entry_classes(subject))
+    own_fields = f"that servers agree on what {entries} adds to an entry"
     return replace(
         answer,
+        headline=answer.headline + ", if only an entry's term and command count" * bool(entries),
         explanation=[*answer.explanation, ("assumed", _RESTARTS)],
         caveats=[
             why,
             ("not proved", "other sizes of cluster, any feature beyond Figure 2"),
+            *[("not proved", own_fields)] * bool(entries),
             ("not proved", "progress, answers to clients"),
             *own_property_rows(subject),
         ],

@@ -100,7 +100,8 @@ def _headline(proof: CoreProof) -> str:
 def bounds_of(proof: CoreProof) -> str:
     """Return the clusters for which a proved core is proved, to end a headline."""
     if stated := proof.subject.stated:
-        own = f"with its own {stated.names}, " if stated.rules else ""
+        names = "quorums" if proof.subject.has_own_quorums else stated.names
+        own = f"with its own {names}, " if names else ""
         return f"{own}for {stated.clusters}, and any number of terms and entries"
     if proof.subject.has_own_quorums:
         return f"with its own quorums and fixed members, {ANY_SIZE}"

@@ -183,7 +183,7 @@ def prove_core(
         with deadline.phase("proving the core"):
             with enforced(deadline):
                 # A variant's own rules are proved for majorities.
-                reason = obstacle or ("majorities" if subject.stated else None)
+                reason = obstacle or ("majorities" if subject.stated.has_formulas else None)
                 needing = reason or intersection.needing_majorities(subject, solvers[0], seed)
             # A set means that the subject has its own quorums, and that these meet. It names the
             # features which need majorities. A text says why the rules count by majorities.

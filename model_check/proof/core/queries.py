@@ -36,8 +36,8 @@ class Effort(NamedTuple):
     instances: int
     """The effort of `Laws`."""
     milliseconds: int
-    facts: int = MOST_FACTS
     """See `Attempt.milliseconds`."""
+    facts: int = MOST_FACTS
 
 
 FIRST_EFFORT = Effort(0, 20_000)

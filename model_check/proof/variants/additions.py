@@ -29,6 +29,11 @@ def added_classes(subject: ProofSubject) -> list[str]:
     return [*dict.fromkeys(each.__name__ for each in kinds)]
 
 
+def added_entry_classes(subject: ProofSubject) -> list[str]:
+    """The names of the subject's own classes of log entries."""
+    return [*dict.fromkeys(it.__name__ for it in _own_classes(subject) if issubclass(it, Entry))]
+
+
 def knows_only_figure_2(subject: ProofSubject) -> bool:
     """Whether the subject is a user's core that names no feature, no event of one, and no code
     that adds one."""

@@ -9,7 +9,7 @@ Python does.
 """
 
 from collections.abc import Callable, Mapping, Sequence
-from functools import lru_cache
+from functools import lru_cache, partial
 from types import CodeType
 
 from spec.proof.logic.formulas import Expr, Sort, is_number
@@ -29,18 +29,21 @@ def compiled(
     formula: Expr, domains: Mapping[Sort, Sequence[object]]
 ) -> Callable[[Interpretation], object]:
     """A formula as a function of an interpretation; quantifiers range over ``domains``."""
-    code = _code(_python(formula))
-    values = {f"{sort}_": tuple(domain) for sort, domain in domains.items()}
-
-    def evaluate(interpretation: Interpretation) -> object:
-        # Symbols are globals of the code, since the generators of quantifiers see no locals.
-        return eval(code, {**interpretation, **values})  # noqa: S307 - the code was written here
-
-    return evaluate
+    return partial(evaluated, python_of(formula), domains)
 
 
-def _python(expr: Expr) -> str:
-    parts = [_python(argument) for argument in expr.arguments]
+def evaluated(
+    source: str, domains: Mapping[Sort, Sequence[object]], interpretation: Interpretation
+) -> object:
+    """The value of a formula, given as its `python_of`."""
+    values = {f"{sort}_": domain for sort, domain in domains.items()}
+    # Symbols are globals of the code, since the generators of quantifiers see no locals.
+    return eval(_code(source), {**interpretation, **values})  # noqa: S307 - it was written here
+
+
+def python_of(expr: Expr) -> str:
+    """A formula as an expression in Python."""
+    parts = [python_of(argument) for argument in expr.arguments]
     match expr.head:
         case "true" | "false":
             return expr.head.capitalize()

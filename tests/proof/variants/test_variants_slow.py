@@ -7,6 +7,7 @@ import pytest
 
 from model_check.cli.main import run
 from model_check.conform.after_proof import runs
+from tests.support.answers import flat
 
 pytestmark = pytest.mark.slow("proofs")
 
@@ -53,3 +54,77 @@ def test_the_search_after_a_failed_proof_fires_the_timers_of_a_variant(monkeypat
     core = "--core=with_messages.py:rumour_smuggles_entries"
     assert run(["prove", "core", core, "--servers", "3", "--jobs", "1"]) == 1
     assert re.search("LOG-|CommitStability", capsys.readouterr().out.splitlines()[0])
+
+
+STAMPS_WHAT_IT_APPLIES = """
+from dataclasses import dataclass
+
+from raft_ref import Apply, Entry, Transition, figure_2
+
+
+@dataclass(frozen=True, slots=True)
+class Stamped(Entry):
+    origin: int = 0
+
+
+def stamped(output, origin):
+    if not isinstance(output, Apply):
+        return output
+    return Apply(output.index, Stamped(output.entry.term, output.entry.payload, origin=origin))
+
+
+def step(config, state, event):
+    done = figure_2.step(config, state, event)
+    return Transition(done.state, tuple(stamped(each, config.id) for each in done.outputs))
+"""
+
+
+def test_a_proof_says_that_it_omits_the_added_fields_of_entries(tmp_path, capsys):
+    (path := tmp_path / "mine.py").write_text(STAMPS_WHAT_IT_APPLIES)
+    assert run(["prove", "core", f"--core={path}:step", "--servers=2", "--jobs=1"]) == 0
+    answer = flat(capsys.readouterr().out)
+    assert "if only an entry's term and command count" in answer
+    assert "not proved that servers agree on what Stamped adds" in answer
+
+
+FLEXIBLE = """
+from dataclasses import replace
+
+from raft_ref import Candidate, Transition
+from raft_ref.commit import has_majority as commits_by_majority
+from raft_ref.election import become_leader
+from raft_ref.election import count_votes as elects_by_majority
+from spec import Variant
+
+
+def count_votes(config, state, votes_granted):
+    if len(config.servers) != 4:
+        return elects_by_majority(config, state, votes_granted)
+    if len(votes_granted) >= ELECT:
+        return become_leader(config, state)
+    return Transition(replace(state, role=Candidate(votes_granted)))
+
+
+def has_majority(config, state, leader, index):
+    if len(config.servers) != 4:
+        return commits_by_majority(config, state, leader, index)
+    return 1 + sum(match >= index for match in leader.match_index.values()) >= 2
+
+
+variant = Variant(servers=4)
+"""
+
+
+@pytest.mark.parametrize(("votes", "start"), [(3, "proved"), (2, "violated")])
+def test_a_declared_size_does_not_demand_majorities(votes, start, tmp_path, capsys):
+    (path := tmp_path / "mine.py").write_text(f"{FLEXIBLE}ELECT = {votes}\n")
+    run(["prove", f"--mutant={path}:count_votes,has_majority", "--jobs=1"])
+    assert capsys.readouterr().out.startswith(start)
+
+
+def test_a_breach_is_reported_for_a_core_with_a_mutant(tmp_path):
+    (path := tmp_path / "mine.py").write_text(
+        "def is_up_to_date(log, last_log_index, last_log_term):\n    return True\n"
+    )
+    named = "--core=raft_ref.node:step", f"--mutant={path}:is_up_to_date"
+    assert run(["prove", *named, "--jobs=1"]) == 1
