@@ -105,7 +105,7 @@ def _play_on_own_core(
 
     judged.sinks.require_usable()
     chosen = completed_setup(judged.space, Bounds(), core=named.core, mutant=named.mutant)
-    if exit_code := schedule_variant.reported_violation(schedule, chosen, judged.sinks):
+    if exit_code := schedule_variant.answered_on_core(schedule, chosen, judged.sinks):
         return exit_code
     space = replace(setup.space, ignored=schedule_variant.own_names(chosen.additions))
     caveats = schedule_variant.own_caveats(chosen)

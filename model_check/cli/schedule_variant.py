@@ -13,10 +13,11 @@ from model_check.cli.options.usage import as_usage_error
 from model_check.cli.sinks import Sinks
 from model_check.core_check.answer import own_properties_caveat, violating_run_answer
 from model_check.core_check.report import replay_report
+from model_check.explain.statements import why_unreproduced
 from model_check.explorer.moves import AddressError
 from model_check.explorer.schedules import on_core
 from model_check.kernel.counterexample import replay
-from model_check.output.answer import Row
+from model_check.output.answer import Answer, Row
 from model_check.raft.additions import Additions
 from model_check.raft.check import Setup
 from model_check.stepped.schedules.steps import TextSchedule
@@ -35,9 +36,9 @@ def own_caveats(chosen: Setup) -> list[Row]:
     return [own_properties_caveat(chosen.own_properties), ("your rules", rules)]
 
 
-def reported_violation(schedule: TextSchedule, chosen: Setup, sinks: Sinks) -> int | None:
-    """If the run violates one of the variant's own properties or rules among those ``chosen``, give
-    that answer, and return its exit code."""
+def answered_on_core(schedule: TextSchedule, chosen: Setup, sinks: Sinks) -> int | None:
+    """If the run violates one of the variant's own properties or rules among those ``chosen``, or
+    cannot be judged to its end, give that answer, and return its exit code."""
     if not (own := own_names(chosen.additions)):
         return None
     with as_usage_error():
@@ -55,15 +56,19 @@ def reported_violation(schedule: TextSchedule, chosen: Setup, sinks: Sinks) -> i
             ignored=frozenset({*RULES_BY_ID, *PROPERTY_NAMES} - own),
         )
         run = replay(setup.system(), played.actions)
-    if run.violation is None:
+    if run.violation is not None:
+        answer = violating_run_answer(setup, run)
+    elif run.not_enabled is not None:
+        answer = Answer(verdict="inconclusive", headline=why_unreproduced(run))
+    else:
         return None
-    answer = violating_run_answer(setup, run)
     exit_code = give_answer(
         replace(answer, caveats=own_caveats(chosen)),
-        replay_report(run, "violated"),
+        replay_report(run, "violated" if run.violation else "inconclusive"),
         json_path=sinks.json_path,
         html_path=sinks.html_path,
         to_stderr=sinks.rendering != "table",
     )
-    export_run(setup, run, sinks.rendering)
+    if run.violation is not None:
+        export_run(setup, run, sinks.rendering)
     return exit_code

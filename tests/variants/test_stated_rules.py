@@ -8,6 +8,7 @@ from hypothesis import settings
 from hypothesis.stateful import run_state_machine_as_test
 
 from model_check import step_machine
+from model_check.cli import schedule_variant
 from model_check.cli.explore_saved import open_on_core
 from model_check.cli.main import run
 from model_check.cli.saved_runs import ReplayedCore
@@ -126,3 +127,15 @@ def test_a_schedule_is_judged_by_the_stated_rule(source, code, tmp_path, capsys)
     (schedule := tmp_path / "run.txt").write_text("timeout 1\nsettle\nrequest 1\nsettle\n")
     assert run(["schedule", str(schedule), f"--mutant={mutant_of(tmp_path, source)}"]) == code
     assert "your rules COMMIT-CLAIMED" in " ".join(capsys.readouterr().out.split())
+
+
+def test_a_schedule_that_the_core_leaves_early_gets_no_pass(tmp_path, monkeypatch):
+    on_core = schedule_variant.on_core
+
+    def without_the_timeout(schedule):
+        cluster, played = on_core(schedule)
+        return cluster, played._replace(actions=played.actions[1:])
+
+    monkeypatch.setattr(schedule_variant, "on_core", without_the_timeout)
+    (schedule := tmp_path / "run.txt").write_text("timeout 1\nsettle\nrequest 1\nsettle\n")
+    assert run(["schedule", str(schedule), f"--mutant={mutant_of(tmp_path, TOO_STRICT)}"]) == 4
