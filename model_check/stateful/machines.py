@@ -7,8 +7,6 @@ import os
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import replace
 from difflib import get_close_matches
-from functools import partial
-from inspect import unwrap
 from typing import TYPE_CHECKING, Any
 
 from model_check.raft.additions import NO_ADDITIONS, Additions
@@ -16,7 +14,8 @@ from model_check.raft.bounds import ASYNC_DISK, Bounds
 from model_check.raft.named_core import NamedCore
 from model_check.raft.setup import NETWORK_NAMES, NetworkName, Setup, StepSetup
 from model_check.raft.system import StepFunction
-from model_check.raft.variants import additions_of, variant_in
+from model_check.raft.variants import additions_of
+from model_check.stateful.wrappers import variant_behind
 from raft_ref.features import EXCLUSIVE, FEATURES
 from raft_ref.support.signatures import signature_of
 from spec import Variant
@@ -58,7 +57,8 @@ def step_machine(
     Args:
         step: the function to test.
         mutant: instead of ``step``, the core with these functions replaced, as for ``--mutant``.
-        variant: what ``step`` adds to Raft; by default, the ``variant`` of its module.
+        variant: what ``step`` adds to Raft; by default, the ``variant`` of its module, or of the
+            module of the function that it wraps.
         features: the names of the fields of `raft_ref.Config` that are on in every example, and
             ``async_disk`` for asynchronous disks.
         optional: those that hypothesis turns on or off.
@@ -81,8 +81,7 @@ def step_machine(
     if mutant is None:
         _check_signature(step)
         place = getattr(step, "__module__", None) or "step"
-        declared = variant or variant_in(_globals_of(step), place)
-        additions = Additions(declared, place)
+        additions = Additions(variant or variant_behind(step), place)
     elif step is None and variant is None:
         additions = additions_of(NamedCore(mutant=mutant))
     else:
@@ -100,13 +99,6 @@ def step_machine(
 def require_hypothesis() -> None:
     """Raise `ImportError` if hypothesis is not installed."""
     import model_check.raft.strategies  # noqa: F401 - it says how to install hypothesis
-
-
-def _globals_of(step: Any) -> Mapping[str, object]:
-    """The globals of the module that defines ``step``, whatever wraps it."""
-    while isinstance(step := unwrap(step), partial):
-        step = step.func
-    return getattr(step, "__globals__", {})
 
 
 def _check_signature(step: object) -> None:

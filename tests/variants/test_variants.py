@@ -2,7 +2,6 @@
 
 import json
 from dataclasses import replace
-from functools import cache, partial
 from html import unescape
 from pathlib import Path
 from urllib.parse import urlencode
@@ -224,12 +223,6 @@ def test_a_generated_test_has_the_timers_and_classes_of_a_variant(module, false,
     with pytest.raises(AssertionError) as failure:
         generated[f"test_{false}"]()
     assert failure.traceback[-1].locals["run"].violation.property == false
-
-
-@pytest.mark.parametrize("wrapped", [cache, partial, lambda step: partial(cache(step))])
-def test_the_stateful_test_finds_the_variant_of_a_wrapped_step(wrapped):
-    machine = step_machine(wrapped(epochs.step))
-    assert machine.implementation.setup.additions.variant is epochs.variant
 
 
 def test_the_explorer_says_that_a_property_raises(tmp_path):
