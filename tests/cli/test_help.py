@@ -48,7 +48,7 @@ def test_help_has_few_options_and_help_all_has_each(words, printed):
     )
     short, full = (printed(f"{words} {it}").split("Examples:")[1] for it in ("-h", "--help-all"))
     assert len(flag.findall(short)) <= 14
-    for each in command.get_params(click.Context(command)):
+    for each in command.get_params(click.Context(command, **cli.context_settings)):
         if isinstance(each, click.Option) and not each.hidden:
             assert re.search(rf"^  (-\w, )?{each.opts[0]}\b", full, re.MULTILINE)
 

@@ -47,7 +47,7 @@ def _elsewhere(tmp_path, monkeypatch):
 
 def parameters(commands=cli.commands, prefix=""):
     for name, command in commands.items():
-        yield from ((prefix + name, each) for each in command.get_params(click.Context(command)))
+        yield from ((prefix + name, each) for each in command.params)
         if isinstance(command, click.Group):
             yield from parameters(command.commands, f"{prefix}{name} ")
 
