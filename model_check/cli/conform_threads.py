@@ -72,7 +72,6 @@ def replay_threads(target: Target, name: str, options: CheckOptions, sinks: Sink
             f"or one of the known bugs {', '.join(bugs)}"
         )
     _require_applicable(target)
-    sinks.require_usable()
     options = replace(options, seed=int(name) if is_seed else 0)
     check = ThreadedCheck(target, options, build_session(), ShownProgress())
     if is_file:

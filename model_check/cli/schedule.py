@@ -14,7 +14,6 @@ import click
 
 from model_check.building.known_bugs import KnownBug, libraries_with_schedule
 from model_check.building.target import Target
-from model_check.cli.answers import give_answer
 from model_check.cli.baseline import BaselineOptions
 from model_check.cli.command import LongCommand
 from model_check.cli.conform_shared import JudgeOptions
@@ -30,7 +29,7 @@ from model_check.conform.locations import located
 from model_check.conform.options import CheckOptions
 from model_check.conform.replay import replay, saved_label, scheduled_setup, with_simplest_settings
 from model_check.core_check.answer import replay_answer
-from model_check.core_check.report import SavedReport
+from model_check.core_check.report import SavedReport, replay_report
 from model_check.findings.signature import Baseline
 from model_check.output.answer import Row
 from model_check.raft.bounds import Bounds
@@ -67,9 +66,13 @@ def schedule_command(judged: _ScheduleOptions, /, *, path: Path) -> int:
     is checked against the properties and rules. With --show, a run without a finding is shown, too.
     FILE may also be a report of raft-ref check. If it names code of yours, that code is run.
 
+    Such a report, and a variant's own properties and rules, are first replayed on the core itself.
+    If that settles the answer, --json writes the report of raft-ref check replay.
+
     Exit codes: 0 it was played to its end, 1 a property, a rule or an expectation is violated,
     2 usage error, 3 the adapter failed, 4 inconclusive: a step cannot be taken.
     """
+    judged.sinks.require_usable()
     if judged.adapter.has_adapter:
         refuse(given("mutant", "core"), "changes the core: leave it out, or the adapter")
     path = schedule_path(path, judged.adapter.target)
@@ -78,7 +81,8 @@ def schedule_command(judged: _ScheduleOptions, /, *, path: Path) -> int:
         saved = schedule
         run = replay_saved(schedule)
         if run.not_enabled is not None:
-            return give_answer(replay_answer(saved, run, "inconclusive"))
+            answer = replay_answer(saved, run, "inconclusive")
+            return judged.sinks.give(answer, replay_report(run, "inconclusive"))
         schedule = parse_text_schedule(core_schedule_text(saved.setup, run))
         schedule.finding = f"{saved.violation.property}: {saved.violation.explanation}"
     if judged.adapter.has_adapter:
@@ -103,7 +107,6 @@ def _play_on_own_core(
     """`_play` ``schedule`` on the user's code, by the variant of Raft that it may declare."""
     from model_check.cli import schedule_variant  # few schedules need it
 
-    judged.sinks.require_usable()
     chosen = completed_setup(judged.space, Bounds(), core=named.core, mutant=named.mutant)
     if exit_code := schedule_variant.answered_on_core(schedule, chosen, judged.sinks):
         return exit_code
@@ -139,6 +142,7 @@ def conform_replay_command(
     """
     target = judged.adapter.target
     sinks = judged.sinks
+    sinks.require_usable()
     if target.has_threads:
         from model_check.cli.conform_threads import replay_threads  # few replays need it
 
@@ -162,7 +166,6 @@ def _play(
 ) -> int:
     """Play ``schedule`` on the adapter of ``named``, write the outcome, and return the exit
     code. ``bugs`` are the known bugs for which the schedule is stored."""
-    judged.sinks.require_usable()
     # The schedule's options override the project file's, but not the command line's.
     overridden = project_use().options.keys() & schedule.options.keys()
     options = tuple(option for option in named.adapter.options if option[0] not in overridden)

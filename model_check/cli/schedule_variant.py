@@ -7,7 +7,6 @@ out those of Raft that they replace.
 
 from dataclasses import replace
 
-from model_check.cli.answers import give_answer
 from model_check.cli.check_replay import export_run
 from model_check.cli.options.usage import as_usage_error
 from model_check.cli.sinks import Sinks
@@ -62,12 +61,9 @@ def answered_on_core(schedule: TextSchedule, chosen: Setup, sinks: Sinks) -> int
         answer = Answer(verdict="inconclusive", headline=why_unreproduced(run))
     else:
         return None
-    exit_code = give_answer(
+    exit_code = sinks.give(
         replace(answer, caveats=own_caveats(chosen)),
         replay_report(run, "violated" if run.violation else "inconclusive"),
-        json_path=sinks.json_path,
-        html_path=sinks.html_path,
-        to_stderr=sinks.rendering != "table",
     )
     if run.violation is not None:
         export_run(setup, run, sinks.rendering)

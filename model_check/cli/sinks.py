@@ -4,7 +4,7 @@
 those commands: it turns the outcome of the check into an answer, prints that, and saves the runs.
 """
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
@@ -28,7 +28,8 @@ from model_check.conform.report import report_of
 from model_check.conform.stepped import SteppedOutcome, SteppedWork
 from model_check.explain.pytest_file import Redoing, as_adapter_pytest
 from model_check.explain.runs import Rendering, as_mermaid
-from model_check.output.answer import Row
+from model_check.output.answer import Answer, Row
+from model_check.output.report import Report
 from model_check.stepped.schedules.interpreter import PlayedSchedule
 from model_check.stepped.schedules.writer import schedule_text
 
@@ -74,18 +75,24 @@ class Sinks:
         answer = answer_of(outcome, run_paths(stepped, schedule_path) if stepped else {})
         answer = replace(answer, caveats=[*answer.caveats, *caveats])
         command = click.get_current_context().command.name or ""
-        exit_code = give_answer(
+        exit_code = self.give(answer, partial(report_of, outcome, answer, command), junit_path)
+        if stepped:
+            _export_runs(stepped.work, self.rendering)
+            save_runs(stepped, schedule_path)
+        return exit_code
+
+    def give(
+        self, answer: Answer, report: Report | Callable[[], Report], junit_path: Path | None = None
+    ) -> int:
+        """Give ``answer`` with its ``report`` in every chosen form, and return the exit code."""
+        return give_answer(
             answer,
-            partial(report_of, outcome, answer, command),
+            report,
             json_path=self.json_path,
             html_path=self.html_path,
             junit_path=junit_path,
             to_stderr=self.rendering != "table",
         )
-        if stepped:
-            _export_runs(stepped.work, self.rendering)
-            save_runs(stepped, schedule_path)
-        return exit_code
 
 
 def _export_runs(work: SteppedWork, rendering: Rendering) -> None:

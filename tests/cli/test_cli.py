@@ -374,6 +374,23 @@ def test_a_violation_that_was_mended_is_not_reproduced(
     assert replayed["verdict"] == "not_reproduced"
 
 
+def test_a_schedule_of_a_report_that_no_longer_fits_writes_its_files(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    saved, report, page = (tmp_path / name for name in ("saved.json", "run.json", "run.html"))
+    with pytest.MonkeyPatch.context() as patch:
+        broken_cores.divide_by_zero_on_commit(patch)
+        assert Outcome([*QUICK, "--network=fifo", f"--json={saved}"], capsys).code == 1
+    content = json.loads(saved.read_text())
+    del content["violation"]["actions"][0]  # so the next message is never sent
+    saved.write_text(json.dumps(content))
+    assert Outcome(["schedule", str(saved), f"--json={report}", f"--html={page}"], capsys).code == 4
+    played = json.loads(report.read_text())
+    assert valid(played, "replay_report")
+    assert (played["command"], played["answer"]["status"]) == ("check replay", "inconclusive")
+    assert "no longer fits" in page.read_text()
+
+
 # --- the state graph -------------------------------------------------------------------------
 
 
