@@ -57,8 +57,8 @@ def step_machine(
     Args:
         step: the function to test.
         mutant: instead of ``step``, the core with these functions replaced, as for ``--mutant``.
-        variant: what ``step`` adds to Raft; by default, the ``variant`` of its module, or of the
-            module of the function that it wraps.
+        variant: what ``step`` adds to Raft; by default, the ``variant`` of its module, also
+            behind decorators. Pass it if ``step`` only calls the step of another module.
         features: the names of the fields of `raft_ref.Config` that are on in every example, and
             ``async_disk`` for asynchronous disks.
         optional: those that hypothesis turns on or off.

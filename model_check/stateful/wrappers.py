@@ -17,7 +17,8 @@ from spec import Variant
 
 def variant_behind(step: object) -> Variant:
     """The variant of the module of ``step``, or else of the nearest function that it wraps. It is
-    empty if there is none.
+    empty if there is none. A function that is only called by a global name, or kept in a
+    collection, does not count as wrapped.
 
     Raises:
         ValueError: if equally near functions have different variants, or one is misnamed.
