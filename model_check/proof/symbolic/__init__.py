@@ -8,6 +8,7 @@ without being followed is refused.
   calls `hooks`, among them those for `patterns`.
 - `execution` explores the paths. `prover` decides which are possible, and `solver` finds examples.
   Both use the `instances` of quantifiers over the terms of `formulas`.
+- `errors` refuses each exception that Python itself would not raise.
 - `stand_ins` has the base of all stand-ins, and that of data whose content is not followed. The
   others are in `scalars` with its `arithmetic`, `lists`, `subsets`, `encodings` and `iteration`.
 - `heap` turns live `objects` into immutable `descriptions`, and back. `sameness` compares those.

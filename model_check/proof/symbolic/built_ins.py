@@ -15,6 +15,7 @@ from typing import Any
 from model_check.proof.interpreter.terms import term_of
 from model_check.proof.symbolic import encodings, operations
 from model_check.proof.symbolic.encodings import REPR, Encoded
+from model_check.proof.symbolic.errors import deliberate, real_call, require_genuine
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.heap import is_constant
 from model_check.proof.symbolic.iteration import (
@@ -58,10 +59,10 @@ def _length(value: Any) -> Any:
     if is_stand_in(value) and type(value) is not Number:
         return any_integer(0)
     if type(getattr(type(value), "__len__", None)) is not types.FunctionType:
-        return len(value)
+        return real_call(len, value)
     count = RUN.models.called(type(value).__len__, value)
     if count < 0:
-        raise ValueError("__len__() should return >= 0")
+        raise deliberate(ValueError("__len__() should return >= 0"))
     return count
 
 
@@ -73,7 +74,7 @@ def _integer(value: Any = 0, *base: Any) -> Any:
     if not base and (inner := encodings.decoded(value, REPR)) and isinstance(inner[0], int):
         return inner[0]
     if not is_stand_in(value):
-        return int(value, *base)
+        return real_call(int, value, *base)
     if value.__class__ is not float:
         may_raise()
     return any_integer()
@@ -118,7 +119,8 @@ def _get_attribute(thing: Any, name: Any, *default: Any) -> Any:
         return Unknown()
     try:
         return operations.attribute(thing, name)
-    except AttributeError:
+    except AttributeError as error:
+        require_genuine(error)
         return default[0]
 
 
@@ -134,13 +136,15 @@ def _has_attribute(thing: Any, name: Any) -> bool:
     if type(thing) is Unknown and thing.kind is None:
         return RUN.guess()
     thing = thing.decided() if type(thing) is Choice else thing
-    return hasattr(thing.__class__ if is_stand_in(thing) else thing, decided(name))
+    if is_stand_in(thing):
+        return hasattr(thing.__class__, decided(name))
+    return _get_attribute(thing, name, operations.MISSING) is not operations.MISSING
 
 
 def _changing(function: Callable[..., Any], thing: Any, name: Any, *value: Any) -> None:
     if is_value_kind(type(thing)) and not operations.is_being_made(thing):
         RUN.refuse("a change of a frozen object", "Make a changed copy with `dataclasses.replace`.")
-    function(operations.writable(thing), decided(name), *value)
+    real_call(function, operations.writable(thing), decided(name), *value)
 
 
 def _to_sequence(kind: type, values: Any = ()) -> Any:
@@ -194,7 +198,7 @@ def _next(iterator: Any, *default: Any) -> Any:
         return any_integer()
     if contents(iterator) is None:
         require_restorable(iterator)
-    return next(iterator, *default)
+    return real_call(next, iterator, *default)
 
 
 def _reversed(values: Any) -> Any:
@@ -228,7 +232,7 @@ def built_in_models() -> dict[Any, Callable[..., Any]]:
         len: _length,
         int: _integer,
         bool: bool,
-        float: lambda it=0: Unknown(float) if is_stand_in(it) else float(it),
+        float: lambda it=0: Unknown(float) if is_stand_in(it) else real_call(float, it),
         divmod: lambda one, other: (one // other, one % other),
         isinstance: _is_instance,
         type: _type,

@@ -30,6 +30,7 @@ from model_check.proof.symbolic import library, texts
 from model_check.proof.symbolic.classes import is_generated, is_rewritten, prepare_class
 from model_check.proof.symbolic.descriptions import Constant, Rows
 from model_check.proof.symbolic.encodings import BYTES, Encoded
+from model_check.proof.symbolic.errors import deliberate, real_call
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.heap import is_constant
 from model_check.proof.symbolic.iteration import PRODUCER, as_generated, require_restorable
@@ -90,7 +91,7 @@ def call_with_items(function: Any, /, *items: Any, **keywords: Any) -> Any:
     the ``*`` parameter of a rewritten function."""
     kinds = [*map(type, items)]
     if Rows not in kinds:
-        return function(*items, **keywords)
+        return real_call(function, *items, **keywords)
     is_wrapped = type(function) is partial and function.func in (_modelled, _generator)
     own = function.args[-1] if is_wrapped else function
     is_method = type(own) is MethodType
@@ -101,11 +102,11 @@ def call_with_items(function: Any, /, *items: Any, **keywords: Any) -> Any:
         and own.__code__.co_flags & CO_VARARGS
         and own.__code__.co_argcount <= is_method + kinds.index(Rows)
     )
-    return function(*(items if takes_rows else sequence([*items], tuple)), **keywords)
+    return real_call(function, *(items if takes_rows else sequence([*items], tuple)), **keywords)
 
 
 def _generator(function: Callable[..., Any], /, *arguments: Any, **keywords: Any) -> Any:
-    return as_generated(function(*arguments, **keywords))
+    return as_generated(real_call(function, *arguments, **keywords))
 
 
 def _modelled(function: Any, model: Any, /, *arguments: Any, **keywords: Any) -> Any:
@@ -183,7 +184,7 @@ def _natively(function: Any, /, *arguments: Any, **keywords: Any) -> Any:
         RUN.require_writable(function.__self__ if type(function) is MethodType else arguments[0])
     if function.__qualname__ == "_BaseExitStack.callback":
         arguments = tuple(callee(each) if callable(each) else each for each in arguments)
-    return as_generated(function(*arguments, **keywords))
+    return as_generated(real_call(function, *arguments, **keywords))
 
 
 def _of_logger(method: Any) -> Any:
@@ -252,8 +253,8 @@ def _on_container(method: Any, owner: Any, /, *arguments: Any, **keywords: Any) 
     if is_lookup and given and not is_known_key(given[0]):
         given[0] = key_among(owner, given[0])
         if given[0] is MISSING and name == "pop" and len(given) == 1:
-            raise KeyError(arguments[0])
-    result = method(*given, **keywords)
+            raise deliberate(KeyError(arguments[0]))
+    result = real_call(method, *given, **keywords)
     return wrapped(result) if name == "copy" and isinstance(owner, list) else result
 
 
@@ -271,7 +272,7 @@ def _cached(function: Any, /, *arguments: Any, **keywords: Any) -> Any:
 
 def _of_class(kind: type) -> Any:
     if issubclass(kind, Enum):
-        return lambda value: kind(_member_value(kind, value))
+        return lambda value: real_call(kind, _member_value(kind, value))
     if issubclass(kind, BaseException):
         return kind
     if is_typeddict(kind):
@@ -289,7 +290,7 @@ def _member_value(kind: Any, value: Any) -> Any:
         return value
     found = key_among([each.value for each in kind], value)
     if found is MISSING:
-        raise ValueError(f"the value is not a valid {kind.__name__}")
+        raise deliberate(ValueError(f"the value is not a valid {kind.__name__}"))
     return found
 
 

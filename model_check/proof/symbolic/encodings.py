@@ -28,6 +28,7 @@ from model_check.proof.symbolic.descriptions import (
     with_codes,
     within_description,
 )
+from model_check.proof.symbolic.errors import deliberate, real_call
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.heap import Describer, Encoding, built, copy_described
 from model_check.proof.symbolic.objects import Attribute, indexed_dict, is_value_kind
@@ -107,7 +108,7 @@ class Encoded(StandIn):
         return not self == other
 
     def __getattr__(self, name: str) -> Any:
-        getattr(self.encoding.kind, name)
+        real_call(getattr, self.encoding.kind, name)
         return RUN.models.method_of_text(self, name)
 
     __hash__ = StandIn.__hash__
@@ -225,7 +226,7 @@ def fields_as(kind: type) -> Callable[[object], Any]:
 
     def convert(value: object) -> Any:
         if not dataclasses.is_dataclass(value):
-            raise TypeError("it must be called on an instance of a dataclass")
+            raise deliberate(TypeError("it must be called on an instance of a dataclass"))
         return built(_transformed(copy_of(value, ("__deepcopy__",)), change))
 
     return convert
@@ -254,7 +255,7 @@ def as_json(value: object, *, sorts_keys: bool) -> Encoded:
 
 
 def _json_constant(constant: Constant) -> Constant:
-    value = json.loads(json.dumps(constant.value))
+    value = json.loads(real_call(json.dumps, constant.value))
     if type(value) not in ATOMS:
         RUN.refuse(f"a {type(constant.value).__name__} in JSON", "Encode its name instead.")
     return Constant(value)
@@ -269,11 +270,13 @@ def _json_container(part: Compound | Subset, sorts_keys: bool) -> Description:
     if isinstance(kind, type) and issubclass(kind, list | tuple):
         return dataclasses.replace(part, kind=list)
     if not (isinstance(kind, type) and issubclass(kind, dict)):
-        raise TypeError(
-            f"Object of type {getattr(kind, '__name__', 'bytes')} is not JSON serializable"
+        raise deliberate(
+            TypeError(
+                f"Object of type {getattr(kind, '__name__', 'bytes')} is not JSON serializable"
+            )
         )
     places = {key: place for place, key in enumerate(part.keys) if type(key) is not Attribute}
-    places = json.loads(json.dumps(places, sort_keys=sorts_keys))
+    places = json.loads(real_call(json.dumps, places, sort_keys=sorts_keys))
     parts = tuple(part.parts[place] for place in places.values())
     if isinstance(part, Subset):
         return Subset(dict, (*places,), tuple(part.has[it] for it in places.values()), parts)

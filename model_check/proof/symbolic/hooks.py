@@ -3,15 +3,13 @@
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, nullcontext
-from traceback import walk_tb
 from types import FunctionType
 from typing import Any
 
-from model_check.proof.interpreter import terms
-from model_check.proof.symbolic import prover, solver
 from model_check.proof.symbolic.branches import Signal
 from model_check.proof.symbolic.calls import call_with_items, callee
 from model_check.proof.symbolic.classes import prepare_class
+from model_check.proof.symbolic.errors import accepted, real_call
 from model_check.proof.symbolic.execution import MOST_STATEMENTS, RUN, Place
 from model_check.proof.symbolic.iteration import (
     Body,
@@ -30,6 +28,7 @@ from model_check.proof.symbolic.operations import (
     identical,
     in_place,
     is_in,
+    is_stand_in,
     item,
     new_set,
     spliced,
@@ -45,6 +44,7 @@ from model_check.proof.symbolic.patterns import (
     unpacked,
 )
 from model_check.proof.symbolic.primitives import is_caught
+from model_check.proof.symbolic.scalars import decided
 from model_check.proof.symbolic.texts import formatted, modulo
 
 __all__ = [
@@ -74,7 +74,6 @@ __all__ = [
     "writable",
 ]
 
-_OF_FORMULAS = (terms.__name__, prover.__name__, solver.__name__)
 NAME = "__symbolic__"
 BREAK = Signal.BREAK
 run = RUN
@@ -135,18 +134,16 @@ def handling() -> Iterator[None]:
     RUN.handlers += 1
     try:
         yield
-    except Exception as error:
-        if _is_of_the_prover(error):  # the code must not catch what Python would not raise
-            what = f"a value that its formulas cannot hold ({error})"
-            RUN.refuse(what, "Use smaller values.", next(reversed(RUN.path.places), None))
-        raise
     finally:
         RUN.handlers -= 1
 
 
-def _is_of_the_prover(error: Exception) -> bool:
-    frames = (frame for frame, _ in walk_tb(error.__traceback__))
-    return any(each.f_globals.get("__name__") in _OF_FORMULAS for each in frames)
+def raised(error: Any) -> Any:
+    """The exception of a ``raise`` statement."""
+    error = decided(error) if is_stand_in(error) else error
+    if isinstance(error, type) and issubclass(error, BaseException):
+        error = real_call(error)
+    return accepted(error) if isinstance(error, BaseException) else error
 
 
 def context(manager: Any) -> Any:

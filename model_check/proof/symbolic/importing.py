@@ -15,6 +15,7 @@ from importlib.machinery import SourceFileLoader
 from types import CodeType, ModuleType
 
 from model_check.proof.symbolic import hooks
+from model_check.proof.symbolic.errors import monitor_exceptions
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.rewriting import rewritten_module
 
@@ -58,6 +59,7 @@ def rewrite_imports() -> None:
     """Begin to rewrite. A later call does nothing."""
     setattr(builtins, hooks.NAME, hooks)
     sys.dont_write_bytecode = True
+    monitor_exceptions()
     _own_module("python_objects")
     _own_module("python_containers")
     RUN.models = _own_module("python_models")

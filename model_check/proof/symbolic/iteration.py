@@ -16,6 +16,7 @@ from model_check.proof.interpreter.terms import ZERO, Sym, term_of
 from model_check.proof.symbolic.arithmetic import greater
 from model_check.proof.symbolic.branches import Signal, Snapshot, with_merged_paths
 from model_check.proof.symbolic.descriptions import Opaque, Rows
+from model_check.proof.symbolic.errors import deliberate, real_call
 from model_check.proof.symbolic.execution import RUN, StartOver
 from model_check.proof.symbolic.formulas import within
 from model_check.proof.symbolic.heap import element_of
@@ -68,7 +69,7 @@ class SymbolicRange(StandIn):
         index = index_term(key)
         position = index + self.length if RUN.decide(index < 0) else index
         if not RUN.decide(within(position, self.length)):
-            raise IndexError("range object index out of range")
+            raise deliberate(IndexError("range object index out of range"))
         return number(self.first + position * self.stride)
 
     def __reversed__(self) -> Any:
@@ -92,7 +93,7 @@ class SymbolicRange(StandIn):
 def range_of(*arguments: Any) -> Any:
     """`range`, for bounds that may be unknown."""
     if not any(issubclass(type(each), StandIn) for each in arguments):
-        return range(*arguments)
+        return real_call(range, *arguments)
     start, stop, step = (0, *arguments, 1) if len(arguments) == 1 else (*arguments, 1)[:3]
     stride = range(0, 0, step).step
     first = index_term(start)
@@ -139,7 +140,7 @@ class Generated:
             self._rest = [*self][::-1]
             self.is_exhausted = False  # so `run` refuses it
         if not self._rest:
-            raise StopIteration
+            raise deliberate(StopIteration())
         return self._rest.pop()
 
 
@@ -206,7 +207,8 @@ def each(iterable: Any, body: Body) -> Any:
 
 def _each_known(elements: Iterable[Any], body: Body) -> Any:
     loop = _KnownLoop(body)
-    for element in elements:
+    iterator = real_call(iter, elements)
+    while (element := real_call(next, iterator, Signal.DONE)) is not Signal.DONE:
         if (signal := loop.iterate(element)) is not None:
             return signal
     return None
@@ -249,7 +251,7 @@ def _each_in_list(values: SymbolicList, body: Body) -> Any:
         if is_changed and not (was_known and values.is_known):
             _refuse_changed_list()
         if is_changed and values.kind is deque and len(values.items) != len(old):
-            raise RuntimeError("deque mutated during iteration")
+            raise deliberate(RuntimeError("deque mutated during iteration"))
         place += 1
     return None
 

@@ -40,6 +40,7 @@ from typing import Any
 from model_check.proof.symbolic import encodings, operations, texts
 from model_check.proof.symbolic.built_ins import built_in_models
 from model_check.proof.symbolic.encodings import BASE64, BYTES, HEX, JSON, PICKLE, REPR, Encoded
+from model_check.proof.symbolic.errors import deliberate, real_call
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.heap import Encoding, built, copy_described, is_constant
 from model_check.proof.symbolic.iteration import Generated, as_generated, require_restorable
@@ -74,7 +75,7 @@ def on_known_values(function: Callable[..., Any], *arguments: Any, **keywords: A
     if any(each is operations.MISSING for each in plain) or not is_constant((*keywords.values(),)):
         may_raise()
         return Unknown()
-    result = function(*plain, **keywords)
+    result = real_call(function, *plain, **keywords)
     return result if is_constant(result) else _as_symbolic(result)
 
 
@@ -151,7 +152,7 @@ def _any(kind: type | None, *_: object, **__: object) -> Any:
 def _random_between(low: Any, high: Any) -> Any:
     RUN.assumptions[_CLOCKS] = None
     if high < low:
-        raise ValueError("empty range for a random number")
+        raise deliberate(ValueError("empty range for a random number"))
     return any_integer(low, high)
 
 

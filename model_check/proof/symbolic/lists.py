@@ -12,6 +12,7 @@ from typing import Any
 from model_check.proof.interpreter.terms import ONE, ZERO, Sym, weighted_sum
 from model_check.proof.symbolic.arithmetic import greater, lesser
 from model_check.proof.symbolic.descriptions import Rows, with_terms
+from model_check.proof.symbolic.errors import deliberate, real_call
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.formulas import POSITION, at, within
 from model_check.proof.symbolic.heap import as_rows, copy_described, element_of, items_of
@@ -77,10 +78,10 @@ class SymbolicList(ListStore, made_as="list"):
     def __getitem__(self, key: Any) -> Any:
         if type(key) is slice:
             if self.kind is deque:
-                raise TypeError("sequence index must be integer, not 'slice'")
+                raise deliberate(TypeError("sequence index must be integer, not 'slice'"))
             return sequence(self._sliced(key), self.kind)
         if type(key) is int and self.is_known:
-            return self.items[key]
+            return real_call(operator.getitem, self.items, key)
         position = self._position(key)
         start = ZERO
         for item in self.items:
@@ -100,7 +101,7 @@ class SymbolicList(ListStore, made_as="list"):
         index = index_term(key)
         position = index + self.length if RUN.decide(index < 0) else index
         if not RUN.decide(within(position, self.length)):
-            raise IndexError(f"{self.kind.__name__} index out of range")
+            raise deliberate(IndexError(f"{self.kind.__name__} index out of range"))
         return position
 
     def _bound(self, value: object, otherwise: Sym) -> Sym:
@@ -144,6 +145,8 @@ class SymbolicList(ListStore, made_as="list"):
 
     def __add__(self, other: object) -> Any:
         items = self._other(other)
+        if items is None and type(other) in (SymbolicList, list, tuple, deque):
+            raise deliberate(TypeError(f"can only concatenate {self.kind.__name__} to its like"))
         return NotImplemented if items is None else sequence(self.items + items, self.kind)
 
     def __radd__(self, other: object) -> Any:
@@ -161,7 +164,7 @@ class SymbolicList(ListStore, made_as="list"):
             return NotImplemented
         theirs = SymbolicList(items, self.kind)
         if self.is_known and theirs.is_known:
-            return getattr(operator, name)(self.items, items)
+            return real_call(getattr(operator, name), self.items, items)
         if name not in ("eq", "ne"):
             self.refuse()
         formula = equality(copy_described(self), copy_described(theirs))
@@ -185,7 +188,7 @@ class SymbolicList(ListStore, made_as="list"):
 
     def _become(self, items: list[Any]) -> None:
         if self.kind is tuple:
-            raise TypeError("a tuple cannot be changed")
+            raise deliberate(TypeError("a tuple cannot be changed"))
         RUN.require_writable(self).items = sequence(items).items
 
     def _replace(self, start: Sym, stop: Sym, items: list[Any]) -> None:
@@ -269,7 +272,7 @@ class SymbolicList(ListStore, made_as="list"):
     def __getattr__(self, name: str) -> Any:
         if hasattr(self.kind, name):
             self.refuse()
-        raise AttributeError(f"{self.kind.__name__!r} object has no attribute {name!r}")
+        raise deliberate(AttributeError(f"{self.kind.__name__!r} object has no attribute {name!r}"))
 
     __hash__ = StandIn.__hash__
 

@@ -6,7 +6,7 @@
 import operator
 import sys
 from collections import defaultdict, deque
-from collections.abc import Callable, Mapping, Set
+from collections.abc import Mapping, Set
 from functools import cache
 from types import FunctionType
 from typing import Any
@@ -14,6 +14,7 @@ from typing import Any
 from model_check.proof.interpreter.terms import disjunction
 from model_check.proof.symbolic.arithmetic import note_threshold
 from model_check.proof.symbolic.encodings import Encoded
+from model_check.proof.symbolic.errors import deliberate, real_call
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.heap import copy_described, is_constant
 from model_check.proof.symbolic.iteration import (
@@ -89,7 +90,7 @@ def attribute(thing: Any, name: str) -> Any:
     """An attribute that is read. A stand-in does not show its own, such as `Number.term`."""
     kind = type(thing)
     if not issubclass(kind, StandIn) or name.startswith("__"):
-        return getattr(thing, name)
+        return real_call(getattr, thing, name)
     is_modelled = kind is SymbolicList and hasattr(thing.kind, name)
     return getattr(thing, name) if is_modelled else thing.__getattr__(name)
 
@@ -130,7 +131,7 @@ def is_in(value: Any, container: Any) -> bool:
         return key_among(container, value) is not MISSING
     if not hasattr(kind, "__contains__"):
         return bool(RUN.models.has_element(container, value))
-    return value in container
+    return real_call(operator.contains, container, value)
 
 
 def _is_among_constants(value: Choice | Number, constants: Any) -> bool:
@@ -149,7 +150,8 @@ def item(container: Any, key: Any) -> Any:
     if all(map(is_known_key, parts)):
         if kind is defaultdict and key not in container:
             RUN.require_writable(container)
-        return wrapped(container[key]) if type(key) is slice else container[key]
+        found = real_call(operator.getitem, container, key)
+        return wrapped(found) if type(key) is slice else found
     if kind in (list, tuple):
         return SymbolicList(list(container), kind)[key]
     if kind is range:
@@ -158,9 +160,11 @@ def item(container: Any, key: Any) -> Any:
         return Unknown(kind)[key]
     if kind is dict:
         if (found := key_among(container, key)) is MISSING:
-            raise KeyError(key)
+            raise deliberate(KeyError(key))
         return container[found]
-    return (RUN.require_writable(container) if kind is defaultdict else container)[key]
+    if kind is defaultdict:
+        RUN.require_writable(container)
+    return real_call(operator.getitem, container, key)
 
 
 def writable(thing: Any) -> Any:
@@ -186,8 +190,7 @@ def in_place(name: str, target: Any, value: Any) -> Any:
             value = [*value]  # or Python would ask its ``__radd__`` for a new list
     if name == "imod" and type(target) is str:
         return RUN.models.remainder(target, value)
-    result: Callable[[Any, Any], Any] = getattr(operator, name)
-    return result(target, value)
+    return real_call(getattr(operator, name), target, value)
 
 
 def spliced(iterable: Any) -> list[Any]:

@@ -6,6 +6,7 @@ Python runs a pattern in C, and asks only `isinstance` and `getattr` of the clas
 
 from typing import Any
 
+from model_check.proof.symbolic.errors import deliberate
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.iteration import as_generated, require_restorable
 from model_check.proof.symbolic.lists import SymbolicList, sequence
@@ -24,7 +25,7 @@ def unpacked(value: Any, count: int, star: int | None) -> Any:
         require_restorable(value)
         return as_generated(value)
     if (parts := _parts_of_list(sequence(spliced(value)), count, star)) is None:
-        raise ValueError(f"the number of values to unpack does not fit {count} targets")
+        raise deliberate(ValueError(f"the number of values to unpack does not fit {count} targets"))
     return parts
 
 

@@ -160,4 +160,8 @@ def is_caught(error: BaseException, kinds: Any) -> bool:
         return False
     if isinstance(error, ArbitraryError):
         return RUN.guess()
-    return isinstance(error, kinds)
+    is_taken = isinstance(error, kinds)
+    # Python names a variable without a value otherwise in the function for the body of a loop.
+    if isinstance(error, NameError) and (is_taken or issubclass(UnboundLocalError, kinds)):
+        RUN.refuse(f"a handler for a {type(error).__name__}", "Give the variable a value first.")
+    return is_taken

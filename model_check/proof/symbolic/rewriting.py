@@ -273,6 +273,10 @@ class _FunctionRewriter:
     def _return(self, node: ast.Return, context: _Context) -> list[ast.stmt]:
         return [_returning(self._expression.visit(node.value or ast.Constant(None)), context)]
 
+    def _raise(self, node: ast.Raise, _: _Context) -> list[ast.stmt]:
+        error = node.exc and hook("raised", self._expression.visit(node.exc))
+        return [ast.Raise(error, node.cause and self._expression.visit(node.cause))]
+
     def _break(self, node: ast.Break, context: _Context) -> list[ast.stmt]:
         return [node if context.is_in_native_loop else ast.Return(hook_value("BREAK"))]
 

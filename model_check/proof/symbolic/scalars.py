@@ -29,6 +29,7 @@ from model_check.proof.symbolic.descriptions import (
     is_option,
     kind_of,
 )
+from model_check.proof.symbolic.errors import deliberate, real_call
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.stand_ins import (
     ARITHMETIC,
@@ -91,7 +92,7 @@ def index_term(value: Any) -> Sym:
         TypeError: if it is no integer.
     """
     term = term_from(value)
-    return term_of(operator.index(value)) if term is None else term
+    return term_of(real_call(operator.index, value)) if term is None else term
 
 
 def any_integer(low: object = None, high: object = None) -> Any:
@@ -177,7 +178,7 @@ class Number(StandIn):
 
     def __getattr__(self, name: str) -> Any:
         if name.startswith("__") or not hasattr(0, name):
-            raise AttributeError(f"'int' object has no attribute {name!r}")
+            raise deliberate(AttributeError(f"'int' object has no attribute {name!r}"))
         return getattr(Unknown(int), name)
 
 
@@ -195,7 +196,7 @@ def _computed(name: str, left: Any, right: Any) -> Any:
     elif not all(isinstance(each, numbers.Number | str) for each in (left, right)):
         return NotImplemented
     elif name not in ("mul", "mod") and any(isinstance(each, str) for each in (left, right)):
-        raise TypeError(f"unsupported operand types for {name}: 'str' and 'int'")
+        raise deliberate(TypeError(f"unsupported operand types for {name}: 'str' and 'int'"))
     if Unknown in (type(left), type(right)):
         return Unknown(float if float in (left.__class__, right.__class__) else None)
     return _computed_by_cases(name, left, right)
@@ -204,13 +205,13 @@ def _computed(name: str, left: Any, right: Any) -> Any:
 def _computed_by_cases(name: str, left: Any, right: Any) -> Any:
     operands = [each.decided() if type(each) is Number else each for each in (left, right)]
     if not any(each is None for each in operands):
-        return getattr(operator, f"__{name}__")(*operands)
+        return real_call(getattr(operator, f"__{name}__"), *operands)
     if name in ("truediv", "floordiv", "mod") and not isinstance(left, str) and not right:
-        raise ZeroDivisionError("division by zero")
+        raise deliberate(ZeroDivisionError("division by zero"))
     if name in ("lshift", "rshift") and right < 0:
-        raise ValueError("negative shift count")
+        raise deliberate(ValueError("negative shift count"))
     if name == "pow" and left == 0 and right < 0:
-        raise ZeroDivisionError("0 cannot be raised to a negative power")
+        raise deliberate(ZeroDivisionError("0 cannot be raised to a negative power"))
     kinds = {left.__class__, right.__class__}
     if name in ("truediv", "pow") or kinds - {int, bool}:
         if str in kinds:
@@ -351,8 +352,8 @@ class Choice(StandIn):
             raise AttributeError(name)
         value = self.decided()
         if type(value) is not Choice:
-            return getattr(value, name)
-        getattr("", name)
+            return real_call(getattr, value, name)
+        real_call(getattr, "", name)
         return RUN.models.method_of_text(value, name)
 
     def __iter__(self) -> Any:
@@ -368,12 +369,12 @@ class Choice(StandIn):
 
 def _forwarded(name: str) -> Callable[..., Any]:
     function = getattr(operator, f"__{name}__")
-    return lambda self, *others: function(self._operand(), *others)
+    return lambda self, *others: real_call(function, self._operand(), *others)
 
 
 def _reflected(name: str) -> Callable[..., Any]:
     function = getattr(operator, f"__{name[1:]}__")
-    return lambda self, other: function(other, self._operand())
+    return lambda self, other: real_call(function, other, self._operand())
 
 
 define(Choice, (*_OPERATORS, *ORDERINGS, "getitem", "contains"), _forwarded)

@@ -10,6 +10,7 @@ from itertools import permutations
 from typing import Any
 
 from model_check.proof.interpreter.terms import FALSE, TRUE, disjunction, indicator, weighted_sum
+from model_check.proof.symbolic.errors import deliberate, real_call
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.lists import SymbolicList
 from model_check.proof.symbolic.scalars import Choice, Number, decided, number
@@ -112,9 +113,9 @@ class SymbolicSubset(SubsetStore, made_as="subset"):
     def __getitem__(self, value: Any) -> Any:
         key = self._key(value) if self.kind is dict else None
         if key is None:
-            return self.decided()[value]
+            return real_call(operator.getitem, self.decided(), value)
         if not RUN.decide(self.has[key]):
-            raise KeyError(key)
+            raise deliberate(KeyError(key))
         return self.stored[key]
 
     def __setitem__(self, value: Any, stored: object) -> None:
@@ -128,10 +129,10 @@ class SymbolicSubset(SubsetStore, made_as="subset"):
             self.is_sorted = False
 
     def __delitem__(self, value: Any) -> None:
-        del RUN.require_writable(self).decided()[value]
+        real_call(operator.delitem, RUN.require_writable(self).decided(), value)
 
     def __getattr__(self, name: str) -> Any:
-        getattr(self.kind, name)
+        real_call(getattr, self.kind, name)
         return lambda *arguments, **keywords: self._call(name, arguments, keywords)
 
     def _call(self, name: str, arguments: tuple[Any, ...], keywords: dict[str, Any]) -> Any:

@@ -4,6 +4,7 @@ A text with an unknown in it is `Unknown`, so no comparison with it is silently 
 as ``__repr__`` of the user's classes are still called, since they may raise or change something.
 """
 
+import operator
 from collections.abc import Callable, Iterator
 from itertools import product
 from typing import Any
@@ -17,6 +18,7 @@ from model_check.proof.symbolic.encodings import (
     is_rebuilt_from_repr,
     written,
 )
+from model_check.proof.symbolic.errors import deliberate, real_call
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.formulas import POSITION, always, within
 from model_check.proof.symbolic.heap import is_constant
@@ -122,7 +124,10 @@ def _raise_as_for_samples(make: Callable[..., Any], values: tuple[Any, ...]) -> 
         for sample in product(*map(_samples, values)):
             make(*sample)
     except TypeError, ValueError, LookupError, AttributeError:
-        make(*(_samples(it.decided() if type(it) is Choice else it)[0] for it in values))
+        try:
+            make(*(_samples(it.decided() if type(it) is Choice else it)[0] for it in values))
+        except (TypeError, ValueError, LookupError, AttributeError) as error:
+            raise deliberate(error) from None
 
 
 def require_strings(items: list[Any]) -> None:
@@ -134,7 +139,7 @@ def require_strings(items: list[Any]) -> None:
         for when, form in item.cases():
             is_there = ~always(~(within(POSITION, item.length) & when))
             if kind_of(form) not in (str, None) and RUN.decide(is_there):
-                raise TypeError("sequence item: expected str instance")
+                raise deliberate(TypeError("sequence item: expected str instance"))
 
 
 def text_from(make: Callable[..., Any], *values: Any) -> Any:
@@ -218,7 +223,7 @@ _CONVERSIONS: dict[str, Callable[[Any], Any]] = {"": lambda it: it, "s": str, "r
 def modulo(left: Any, right: Any) -> Any:
     """The operator ``%``."""
     if type(left) is not str:
-        return left % right
+        return real_call(operator.mod, left, right)
     values = right if type(right) is tuple else (right,)
     if type(right) is dict:
         return text_from(lambda *own: left % dict(zip(right, own, strict=True)), *right.values())

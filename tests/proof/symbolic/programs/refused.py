@@ -321,8 +321,67 @@ def columns_of_different_rows(log: Log) -> object:
     return [*zip(*[[each.term] * (each.term > 1) for each in log], strict=False)]  # refused
 
 
-def number_too_long_for_a_formula(a: int) -> object:
+def _failure_of_the_prover(a: int) -> object:
+    return a * 10**5000 > 0  # refused
+
+
+def failure_under_except(a: int) -> object:
     try:
-        return a * 10**5000 > 0  # refused
-    except ValueError:
+        return _failure_of_the_prover(a)
+    except BaseException:
         return None
+
+
+class _Forgiving:
+    def __enter__(self) -> None:
+        pass
+
+    def __exit__(self, *_: object) -> bool:
+        return True
+
+    def __getattr__(self, name: str) -> None:
+        pass
+
+    @property
+    def closer(self) -> object:
+        return (each for each in "x").close  # refused
+
+
+def failure_under_exit(a: int) -> None:
+    with _Forgiving():
+        _failure_of_the_prover(a)
+
+
+def failure_under_getattr_of_a_class() -> object:
+    return _Forgiving().closer
+
+
+def failure_under_hasattr() -> object:
+    return hasattr((each for each in "x"), "close")  # refused
+
+
+def failure_under_a_default() -> object:
+    return getattr((each for each in "x"), "close", None)  # refused
+
+
+def operator_that_a_stand_in_lacks(voters: list[int]) -> object:
+    with contextlib.suppress(TypeError):
+        return voters * 2  # refused
+    return None
+
+
+def recursion_that_is_deeper_in_the_prover() -> object:
+    def depth(left: int) -> int:
+        return sum(depth(it) for it in [left - 1]) if left else 0  # refused
+
+    try:
+        return depth(200)
+    except RecursionError:
+        return None
+
+
+def failure_under_finally(a: int) -> object:
+    try:
+        return _failure_of_the_prover(a)
+    finally:
+        raise LookupError

@@ -1,0 +1,126 @@
+"""Tells the exceptions that Python would raise from those that arise by accident in the prover.
+
+Python reports each exception that enters a frame of rewritten code, before any handler there can
+run. So no ``except``, ``finally`` or ``__exit__`` sees an exception that was not judged. It counts
+only if it has one of these origins, and any other ends the path with a refusal:
+
+- a ``raise`` statement of rewritten code, be that the user's or a model's;
+- `deliberate`, in a model or a stand-in that is not rewritten;
+- an operation on real values: one in the user's code, or one that `real_call` has applied.
+
+A rewritten model passes on an exception of the last two kinds only from `python_models.called`.
+Otherwise a model could raise what another one raises when it is used wrongly.
+"""
+
+import os
+import re
+import sys
+from collections.abc import Callable
+from functools import cache
+from traceback import walk_tb
+from types import CodeType
+from typing import Any
+
+from model_check.proof.symbolic.execution import RUN, ArbitraryError, Interruption
+
+_PACKAGE = __name__.rpartition(".")[0]
+_PROVER_FOLDER = os.path.dirname(os.path.dirname(__file__)) + os.sep
+_DELIBERATE = "is deliberate"
+_ACCEPTED = "is accepted"
+"""The keys of marks in an exception's ``__dict__``. They are no names of attributes."""
+_NAMES_ITS_CAUSE = re.compile(r"""['"]|\w\(\) |, not \w+$""")
+"""A `TypeError` of Python's own that names a class, or a function whose arguments do not fit."""
+_OPERATOR_ON_NONE = re.compile(
+    r"(unsupported operand type\(s\) for [^|%]+:|'.+' not supported between).*'NoneType'"
+)
+"""None has no operators, whatever the other operand stands for."""
+_REMEDY = "Write this line with other operations, or let the adapter replace it by plain Python."
+
+
+def deliberate[E: BaseException](error: E) -> E:
+    """The exception, marked as one that a model raises because Python would."""
+    vars(error)[_DELIBERATE] = True
+    return error
+
+
+def real_call[T](function: Callable[..., T], /, *arguments: Any, **keywords: Any) -> T:
+    """Call the very function that Python would call here, so that its exceptions count."""
+    return function(*arguments, **keywords)
+
+
+def accepted[E: BaseException](error: E) -> E:
+    """An exception that rewritten code raises."""
+    vars(error)[_ACCEPTED] = True
+    return error
+
+
+def require_genuine(error: BaseException, *, is_in_model: bool = False) -> None:
+    """Refuse an exception that Python might not raise. A model that catches one must call this."""
+    is_exempt = isinstance(error, Interruption | ArbitraryError | KeyboardInterrupt | GeneratorExit)
+    if is_exempt or _ACCEPTED in vars(error):
+        return
+    if is_in_model or not _is_genuine(error):
+        kind = type(error).__name__
+        RUN.refuse(f"an operation on which the prover fails ({kind}: {_text(error)})", _REMEDY)
+    accepted(error)
+
+
+def _is_genuine(error: BaseException) -> bool:
+    if _DELIBERATE in vars(error):
+        return True
+    if isinstance(error, RecursionError | MemoryError | SystemError):  # the prover needs more
+        return False
+    for frame, _ in reversed([*walk_tb(error.__traceback__)]):
+        code = frame.f_code
+        if code is real_call.__code__ or _is_users(code):
+            return not _is_about_a_stand_in(error)
+        if code.co_filename.startswith(_PROVER_FOLDER):
+            break
+    return False
+
+
+def _is_users(code: CodeType) -> bool:
+    """Whether some code does only what the user has written."""
+    if code.co_filename.startswith(_PROVER_FOLDER):
+        return code is RUN.models.called.__code__
+    return code.co_filename in RUN.files
+
+
+def _is_about_a_stand_in(error: BaseException) -> bool:
+    """Whether Python may have raised an exception only because it has got no real value."""
+    if isinstance(error, AttributeError) and type(error.obj).__module__.startswith(_PACKAGE):
+        return True
+    if not isinstance(error, TypeError | AttributeError):
+        return False
+    text = _text(error)
+    if isinstance(error, TypeError) and not _NAMES_ITS_CAUSE.search(text):
+        return True
+    names_own_class = not _own_classes().isdisjoint(re.findall(r"\w+", text))
+    return names_own_class and not _OPERATOR_ON_NONE.match(text)
+
+
+def _text(error: BaseException) -> str:
+    """The message of an exception. Unlike `str`, this asks no stand-in for its text."""
+    return next((each for each in error.args if type(each) is str), "")
+
+
+@cache
+def _own_classes() -> frozenset[str]:
+    """The names of the classes whose objects may take the place of real ones."""
+    modules = [it for name, it in sys.modules.items() if name.startswith(_PACKAGE)]
+    classes = (it for module in modules for it in vars(module).values() if type(it) is type)
+    return frozenset(each.__name__ for each in classes if each.__module__.startswith(_PACKAGE))
+
+
+def _on_exception(code: CodeType, _: int, error: BaseException) -> None:
+    if RUN.is_on and code.co_filename in RUN.files:
+        require_genuine(error, is_in_model=not _is_users(code))
+
+
+def monitor_exceptions() -> None:
+    """From now on, judge each exception that enters rewritten code in the symbolic run."""
+    monitoring = sys.monitoring
+    tool = max(each for each in range(5) if monitoring.get_tool(each) is None)
+    monitoring.use_tool_id(tool, _PACKAGE)
+    monitoring.register_callback(tool, monitoring.events.RAISE, _on_exception)
+    monitoring.set_events(tool, monitoring.events.RAISE)
