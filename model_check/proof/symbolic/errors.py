@@ -108,7 +108,7 @@ def _text(error: BaseException) -> str:
 def _own_classes() -> frozenset[str]:
     """The names of the classes whose objects may take the place of real ones."""
     modules = [it for name, it in sys.modules.items() if name.startswith(_PACKAGE)]
-    classes = (it for module in modules for it in vars(module).values() if type(it) is type)
+    classes = (it for module in modules for it in vars(module).values() if isinstance(it, type))
     return frozenset(each.__name__ for each in classes if each.__module__.startswith(_PACKAGE))
 
 

@@ -13,7 +13,7 @@ This module needs a process in which `rewrite_imports` was called before it was 
 import copy
 import inspect
 import sys
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from itertools import product
 from random import Random
 from typing import Any
@@ -22,10 +22,10 @@ from model_check.proof.interpreter.terms import Sym, conjunction, conjuncts
 from model_check.proof.symbolic.concrete import ConcreteValues
 from model_check.proof.symbolic.execution import RUN, ArbitraryError, Path, Refused
 from model_check.proof.symbolic.formulas import unknowns_in
-from model_check.proof.symbolic.heap import built, described
+from model_check.proof.symbolic.heap import built, copy_described, described
 from model_check.proof.symbolic.prover import Prover
 from model_check.proof.symbolic.solver import Example, Solver
-from tests.proof.symbolic.inputs import INPUTS, bindings
+from tests.proof.symbolic.inputs import INPUTS, Input, bindings
 
 SAMPLES = 16
 """The most samples for one function."""
@@ -34,9 +34,11 @@ SAMPLES = 16
 class Comparison:
     """The paths of one function."""
 
-    def __init__(self, function: Callable[..., object]) -> None:
+    def __init__(self, function: Callable[..., object], known: Mapping[str, Any] = {}) -> None:
+        """``known`` has the values of the parameters that are no unknowns."""
         self._function = function
-        self._inputs = [INPUTS[name] for name in inspect.signature(function).parameters]
+        inputs = INPUTS | {name: Input(copy_described(it), [it]) for name, it in known.items()}
+        self._inputs = [inputs[name] for name in inspect.signature(function).parameters]
         self._domain = conjunction(each.domain for each in self._inputs)
         RUN.share([vars(sys.modules[function.__module__]), sys.modules])
         self._solver = Solver()
@@ -52,7 +54,7 @@ class Comparison:
         combinations = list(product(*(each.samples for each in self._inputs)))
         Random(0).shuffle(combinations)  # noqa: S311 - the same samples in every run
         for arguments in combinations[:samples]:
-            yield from self._differences_for(arguments)
+            yield from self.differences_for(arguments)
         for path in self.paths:
             if path.is_exact and not isinstance(path.error, Refused):
                 yield from self._differences_of(path)
@@ -69,7 +71,8 @@ class Comparison:
         except Exception as error:
             return type(error)
 
-    def _differences_for(self, arguments: Sequence[Any]) -> Iterator[str]:
+    def differences_for(self, arguments: Sequence[Any]) -> Iterator[str]:
+        """Each way in which the paths are not sound, or not exact, for these arguments."""
         outcome = self._plain_outcome(arguments)
         pairs = zip(self._inputs, arguments, strict=True)
         given = [pair for each, value in pairs for pair in bindings(each.description, value)]

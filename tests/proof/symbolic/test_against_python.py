@@ -9,9 +9,9 @@ import linecache
 import multiprocessing
 
 import pytest
+from hypothesis import settings
 
-from model_check.proof.symbolic.importing import rewrite_imports
-from tests.proof.symbolic import programs, worker
+from tests.proof.symbolic import exercised, programs, worker
 
 pytestmark = pytest.mark.expensive
 
@@ -26,9 +26,12 @@ def functions_of(*modules):
                 yield name, key
 
 
+PROPERTIES = list(functions_of(*programs.FOLLOWED, *programs.DRAWN))
+
+
 @pytest.fixture(scope="module")
 def in_worker():
-    with multiprocessing.get_context("spawn").Pool(1, rewrite_imports) as pool:
+    with multiprocessing.get_context("spawn").Pool(1, exercised.rewrite_and_record) as pool:
         yield lambda function, *arguments: pool.apply_async(function, arguments).get(timeout=300)
 
 
@@ -37,6 +40,23 @@ def test_the_paths_are_sound_and_exact(in_worker, module, name):
     refusals, differences = in_worker(worker.compared, module, name)
     assert refusals == []
     assert differences == []
+
+
+def models_tested_by(in_worker, module, name):
+    examples = settings().max_examples // 6
+    return in_worker(worker.tested, module, name, examples, settings().derandomize)
+
+
+@pytest.mark.parametrize(("module", "name"), PROPERTIES)
+def test_the_models_agree_with_python_on_drawn_values(in_worker, module, name):
+    models_tested_by(in_worker, module, name)
+
+
+@pytest.mark.xfail(reason="some models have no case yet")
+def test_each_model_is_compared_with_python(in_worker):
+    """For a name that is missing, add a function to one of the modules of `programs`."""
+    tested = set().union(*(models_tested_by(in_worker, *each) for each in PROPERTIES))
+    assert sorted(in_worker(worker.names_of_models) - tested) == []
 
 
 @pytest.mark.parametrize("name", [name for _, name in functions_of("refused")])

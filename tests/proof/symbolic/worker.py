@@ -5,18 +5,32 @@ That process imports this module after it has begun to rewrite. So the classes o
 """
 
 import importlib
+from collections.abc import Callable
 
 from model_check.proof.symbolic.descriptions import with_terms
 from model_check.proof.symbolic.execution import RUN, Place
-from tests.proof.symbolic import differential, programs
+from tests.proof.symbolic import differential, exercised, programs, properties
 
 # These files are rewritten too, but a refusal must name a line of the function.
 RUN.own_files.update({__file__, differential.__file__})
 
 
+def _function(module: str, name: str) -> Callable[..., object]:
+    return getattr(importlib.import_module(f"{programs.__name__}.{module}"), name)
+
+
 def _comparison(module: str, name: str) -> differential.Comparison:
-    functions = importlib.import_module(f"{programs.__name__}.{module}")
-    return differential.Comparison(getattr(functions, name))
+    return differential.Comparison(_function(module, name))
+
+
+def tested(module: str, name: str, examples: int, is_seeded: bool) -> frozenset[str]:
+    """`properties.tested`."""
+    return properties.tested(_function(module, name), examples, is_seeded=is_seeded)
+
+
+def names_of_models() -> set[str]:
+    """`exercised.all_names`."""
+    return exercised.all_names()
 
 
 def compared(module: str, name: str) -> tuple[list[str], list[str]]:
