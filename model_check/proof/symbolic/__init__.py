@@ -16,6 +16,7 @@ without being followed is refused.
   length.
 - `calls` decides what a call runs. `classes` redirects the calls that Python makes itself.
 - `library` lists the models of Python's library. They are in `built_ins`, `operations`, `texts`,
-  and the `python_models`, `python_objects` and `python_containers` with their `primitives`.
+  `loggers` and `methods`; and in `python_models`, `python_iterators`, `python_objects` and
+  `python_containers`, with their `primitives`.
 - `concrete` makes plain values from a solver's example, and compares them with a description.
 """

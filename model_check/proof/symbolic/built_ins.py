@@ -4,16 +4,22 @@ Each takes stand-ins as well as real values. `library` adds them to its table of
 """
 
 import copy
+import dataclasses
 import itertools
 import math
+import operator
 import types
+import typing
+from abc import ABCMeta
 from collections import OrderedDict, defaultdict, deque
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator
 from functools import partial
-from typing import Any
+from traceback import walk_stack
+from typing import Any, NoReturn
 
 from model_check.proof.interpreter.terms import term_of
 from model_check.proof.symbolic import encodings, operations
+from model_check.proof.symbolic.classes import is_rewritten
 from model_check.proof.symbolic.encodings import REPR, Encoded
 from model_check.proof.symbolic.errors import deliberate, real_call, require_genuine
 from model_check.proof.symbolic.execution import RUN
@@ -22,11 +28,13 @@ from model_check.proof.symbolic.iteration import (
     Generated,
     SymbolicRange,
     as_generated,
+    opened,
     range_of,
     require_restorable,
 )
 from model_check.proof.symbolic.lists import SymbolicList, sequence
 from model_check.proof.symbolic.objects import (
+    Model,
     assembled,
     blank,
     contents,
@@ -40,6 +48,7 @@ from model_check.proof.symbolic.scalars import (
     Number,
     any_integer,
     decided,
+    index_term,
     number,
     term_from,
 )
@@ -60,7 +69,7 @@ def _length(value: Any) -> Any:
         return any_integer(0)
     if type(getattr(type(value), "__len__", None)) is not types.FunctionType:
         return real_call(len, value)
-    count = RUN.models.called(type(value).__len__, value)
+    count = number(index_term(RUN.models.called(type(value).__len__, value)))
     if count < 0:
         raise deliberate(ValueError("__len__() should return >= 0"))
     return count
@@ -86,27 +95,57 @@ def _rounding(function: Callable[..., Any], value: Any, *digits: Any) -> Any:
     return function(value, *digits)
 
 
-def _is_instance(value: Any, kinds: Any) -> bool:
+def _is_instance(value: Any, kinds: Any, /) -> bool:
+    kinds = decided(kinds)
+    if is_stand_in(value) and any(map(_looks_at_instances, _classes_in(kinds))):
+        value.refuse()
     if type(value) is Choice:
         is_text = isinstance("", kinds)
         holds = value.satisfies(lambda it: isinstance(it, kinds), term_of(is_text))
         return RUN.decide(holds)
     if type(value) is Unknown and value.kind is None:
         return RUN.guess()
-    if type(value) in (Generated, SymbolicRange) or not is_stand_in(value):
-        return isinstance(_EXAMPLES.get(type(value), value), kinds)
-    return issubclass(value.__class__, kinds)
+    if type(value) is Generated:
+        answers = {isinstance(each, kinds) for each in _ITERATORS}
+        return answers.pop() if len(answers) == 1 else _refuse_class_of_iterator()
+    if is_stand_in(value) or issubclass(type(value), Model):
+        return issubclass(value.__class__, kinds)
+    return real_call(isinstance, value, kinds)
 
 
-_EXAMPLES: dict[type, object] = {Generated: (each for each in range(0)), SymbolicRange: range(0)}
-"""By the class of a stand-in, a real value of the class that it stands for."""
+_ITERATORS: tuple[object, ...] = (
+    *((each for each in ""), iter(()), iter([]), zip(), map(int, ()), filter(None, ())),
+    *(enumerate(()), reversed(()), itertools.chain(), itertools.islice((), 0)),
+)
+"""Some of the real values that a `Generated` may stand for."""
+
+
+def _refuse_class_of_iterator() -> NoReturn:
+    RUN.refuse("a question for the class of an iterator", "Ask whether it is an `Iterator`.")
+
+
+def _classes_in(kinds: Any) -> list[Any]:
+    parts = kinds if type(kinds) is tuple else typing.get_args(kinds)
+    return [kind for part in parts for kind in _classes_in(part)] if parts else [kinds]
+
+
+def _looks_at_instances(kind: Any) -> bool:
+    """Whether `isinstance` may depend on more than the class of a value."""
+    test: object = type(kind).__instancecheck__
+    return test not in (type.__instancecheck__, ABCMeta.__instancecheck__)
+
+
+def _is_imitation(value: object) -> bool:
+    """Whether a value only passes for one of its ``__class__``."""
+    return type(value).__module__.startswith(f"{__package__}.")
 
 
 def _type(value: Any, *others: Any) -> Any:
     if others or (type(value) is Unknown and value.kind is None):
         Unknown().refuse()
-    is_model = is_stand_in(value) or type(value) in (indexed_dict(), RUN.models.ListedSet)
-    return value.__class__ if is_model else type(_EXAMPLES.get(type(value), value))
+    if type(value) is Generated:
+        _refuse_class_of_iterator()
+    return value.__class__ if _is_imitation(value) else type(value)
 
 
 def _get_attribute(thing: Any, name: Any, *default: Any) -> Any:
@@ -136,7 +175,7 @@ def _has_attribute(thing: Any, name: Any) -> bool:
     if type(thing) is Unknown and thing.kind is None:
         return RUN.guess()
     thing = thing.decided() if type(thing) is Choice else thing
-    if is_stand_in(thing):
+    if is_stand_in(thing) or (_is_imitation(thing) and hasattr(thing, decided(name))):
         return hasattr(thing.__class__, decided(name))
     return _get_attribute(thing, name, operations.MISSING) is not operations.MISSING
 
@@ -147,7 +186,7 @@ def _changing(function: Callable[..., Any], thing: Any, name: Any, *value: Any) 
     real_call(function, operations.writable(thing), decided(name), *value)
 
 
-def _to_sequence(kind: type, values: Any = ()) -> Any:
+def _to_sequence(kind: type, values: Any = (), /) -> Any:
     if kind is list and (subset := undecided(values)) is not None and subset.kind is list:
         return subset.converted(list)
     if kind is list and type(values) is Unknown:
@@ -157,11 +196,13 @@ def _to_sequence(kind: type, values: Any = ()) -> Any:
 
 def _to_deque(iterable: Any = (), maxlen: Any = None) -> Any:
     """A deque with a limit mostly records the latest events, so its content is not followed."""
+    if maxlen is not None and number(index_term(maxlen)) < 0:
+        raise deliberate(ValueError("maxlen must be non-negative"))
     values = _to_sequence(deque, iterable)
     return values if maxlen is None else Unknown(deque)
 
 
-def _to_set(kind: type, values: Any = ()) -> Any:
+def _to_set(kind: type, values: Any = (), /) -> Any:
     if type(values) in (set, frozenset):
         return kind(values)
     if (subset := undecided(values)) is not None:
@@ -177,37 +218,81 @@ def _to_dict(kind: Any, values: Any = (), /, **keywords: Any) -> Any:
     if kind is dict and not keywords and (subset := undecided(values)) is not None:
         return subset.converted(dict) if subset.kind is dict else subset.refuse()
     values = real(values)
-    return kind(values if isinstance(values, Mapping) else RUN.models.to_dict(values), **keywords)
+    is_mapping = not is_stand_in(values) and hasattr(type(values), "keys")
+    return real_call(kind, values if is_mapping else RUN.models.to_dict(values), **keywords)
 
 
-def _default_dict(factory: Any = None, *values: Any, **keywords: Any) -> Any:
-    own = factory and partial(RUN.models.called, factory)
+def _default_dict(factory: Any = None, /, *values: Any, **keywords: Any) -> Any:
+    if factory is not None and not _is_callable(factory):
+        raise deliberate(TypeError("first argument must be callable or None"))
+    own = None if factory is None else partial(RUN.models.called, factory)
     return defaultdict(own, _to_dict(dict, *values, **keywords))
 
 
-def _iterator(values: Any) -> Any:
-    values = as_generated(values)
-    return values if isinstance(values, Iterator) else RUN.models.generated(values)
+def _iterator(values: Any, /) -> Any:
+    source = opened(values)
+    if (
+        isinstance(values, Iterator)
+        and type(values) is not types.GeneratorType
+        and source is not values
+    ):
+        RUN.refuse("`iter` of an iterator of your own", "Call `next` on it, or loop over it.")
+    is_iterator = hasattr(type(source), "__next__")
+    return source if is_iterator else RUN.models.generated(source)
 
 
-def _next(iterator: Any, *default: Any) -> Any:
+def _next(iterator: Any, default: Any = operations.MISSING, /) -> Any:
     iterator = as_generated(iterator)
+    defaults = () if default is operations.MISSING else (default,)
     if type(iterator) is Generated:
-        return RUN.models.next_of(iterator, *default)
-    if type(iterator) is itertools.count:
-        return any_integer()
+        return RUN.models.next_of(iterator, *defaults)
     if contents(iterator) is None:
         require_restorable(iterator)
-    return real_call(next, iterator, *default)
+    return real_call(next, iterator, *defaults)
 
 
-def _reversed(values: Any) -> Any:
+def _reversed(values: Any, /) -> Any:
     values = real(values)
-    if type(values) is SymbolicRange:
+    kind = type(values)
+    if kind is SymbolicRange:
         return RUN.models.generated(reversed(values))
-    if type(values) is SymbolicList or not hasattr(type(values), "__reversed__"):
+    if kind is SymbolicList:
         return RUN.models.backwards(values)
-    return RUN.models.called(values.__reversed__) if contents(values) else reversed(values)
+    if is_rewritten(getattr(kind, "__reversed__", None)):
+        return RUN.models.called(values.__reversed__)
+    is_own_sequence = all(
+        is_rewritten(getattr(kind, it, None)) for it in ("__len__", "__getitem__")
+    )
+    if is_own_sequence and not hasattr(kind, "__reversed__"):
+        return RUN.models.backwards_by_index(values)
+    return values.refuse() if is_stand_in(values) else real_call(reversed, values)
+
+
+def _hash(value: Any, /) -> int:
+    """`hash`. That of a text differs between processes, which only a dict or a set may see."""
+    value = decided(value)
+    callers = (frame.f_code for frame, _ in walk_stack(None))
+    caller = next(each.co_name for each in callers if each.co_filename in RUN.files)
+    if not (is_constant(value) and (caller == "__hash__" or _has_only_integers(value))):
+        RUN.refuse("`hash` of this value", "Use `random` for a timeout, or `zlib.crc32`.")
+    return real_call(hash, value)
+
+
+def _has_only_integers(value: object) -> bool:
+    return all(map(_has_only_integers, value)) if type(value) is tuple else type(value) is int
+
+
+def _quotient_and_remainder(one: Any, other: Any, /) -> Any:
+    if not all(isinstance(each, int | float) for each in (one, other)):
+        RUN.refuse("`divmod` of other values than numbers", "Use `//` and `%`.")
+    if not (is_stand_in(one) or is_stand_in(other)):
+        return real_call(divmod, one, other)
+    return real_call(operator.floordiv, one, other), real_call(operator.mod, one, other)
+
+
+def _on_classes(function: Callable[..., Any], /, *values: Any) -> Any:
+    """Call a function that looks at the class of a value, which a stand-in would hide."""
+    return real_call(function, *map(decided, values))
 
 
 def _shallow_copy(value: Any) -> Any:
@@ -233,7 +318,8 @@ def built_in_models() -> dict[Any, Callable[..., Any]]:
         int: _integer,
         bool: bool,
         float: lambda it=0: Unknown(float) if is_stand_in(it) else real_call(float, it),
-        divmod: lambda one, other: (one // other, one % other),
+        divmod: _quotient_and_remainder,
+        hash: _hash,
         isinstance: _is_instance,
         type: _type,
         callable: _is_callable,
@@ -254,6 +340,7 @@ def built_in_models() -> dict[Any, Callable[..., Any]]:
         (_to_set, (set, frozenset)),
         (_to_dict, (dict, OrderedDict)),
         (_changing, (setattr, delattr, object.__setattr__, object.__delattr__)),
+        (_on_classes, (issubclass, dataclasses.fields, dataclasses.is_dataclass, typing.get_args)),
         (_rounding, (round, math.floor, math.ceil, math.trunc)),
     ]
     return found | {each: partial(model, each) for model, functions in groups for each in functions}

@@ -4,20 +4,18 @@ Rewritten code may call rewritten code, and what `library` lists. Every other ca
 no code that the prover has not seen can read a stand-in, a clock or a file.
 """
 
-import logging
 import operator
 import os
 import re
-from collections import deque
-from collections.abc import Callable, KeysView, ValuesView
-from enum import Enum
+from collections import OrderedDict, deque
+from collections.abc import Callable
+from enum import Enum, EnumType
 from functools import _lru_cache_wrapper, partial, reduce
 from inspect import CO_VARARGS
 from types import (
     BuiltinFunctionType,
     FunctionType,
     GenericAlias,
-    MappingProxyType,
     MethodDescriptorType,
     MethodType,
     MethodWrapperType,
@@ -26,45 +24,31 @@ from types import (
 )
 from typing import Any, NewType, NoReturn, get_origin, is_typeddict
 
-from model_check.proof.symbolic import library, texts
+from model_check.proof.symbolic import library, methods, texts
 from model_check.proof.symbolic.classes import is_generated, is_rewritten, prepare_class
 from model_check.proof.symbolic.descriptions import Constant, Rows
 from model_check.proof.symbolic.encodings import BYTES, Encoded
 from model_check.proof.symbolic.errors import deliberate, real_call
 from model_check.proof.symbolic.execution import RUN
-from model_check.proof.symbolic.heap import is_constant
-from model_check.proof.symbolic.iteration import PRODUCER, as_generated, require_restorable
+from model_check.proof.symbolic.heap import copy_described, is_constant
+from model_check.proof.symbolic.iteration import PRODUCER, as_generated
 from model_check.proof.symbolic.lists import sequence
 from model_check.proof.symbolic.objects import is_transparent
 from model_check.proof.symbolic.operations import (
     MISSING,
-    is_known_key,
+    attribute,
+    attributes,
     is_stand_in,
     item,
     key_among,
     wrapped,
 )
-from model_check.proof.symbolic.stand_ins import MUTATING_METHODS, Unknown
-from model_check.proof.symbolic.subsets import real
+from model_check.proof.symbolic.scalars import Choice, decided
+from model_check.proof.symbolic.stand_ins import Unknown
 
 _OWN_FOLDER = os.path.dirname(__file__)
-_DELEGATING_MODULES = ("collections", "collections.abc", "functools", "contextlib", "enum", "abc")
-"""Their functions in Python only pass values on to the user's code, or to operators."""
-_CONTAINERS = (
-    dict,
-    set,
-    frozenset,
-    list,
-    tuple,
-    deque,
-    range,
-    MappingProxyType,
-    KeysView,
-    ValuesView,
-)
-_LOGGING = frozenset({"debug", "info", "warning", "warn", "error", "exception", "critical", "log"})
 _OBJECT_METHODS = ("__init__", "__init_subclass__", "__getattribute__", "__new__", "__eq__")
-_TAKING_ITERABLES = ("update", "extend", "union", "intersection", "difference", "__init__")
+_OF_NAMED_TUPLES = tuple(f"namedtuple.<locals>.{it}" for it in ("_asdict", "_make", "_replace"))
 
 
 def callee(function: Any) -> Any:
@@ -139,6 +123,8 @@ def _of_library(function: Any) -> Any:
         return partial(_cached, function)
     if isinstance(function, MethodDescriptorType | WrapperDescriptorType):
         return partial(_unbound, function)
+    if type(function) is MethodType:
+        return partial(callee(function.__func__), function.__self__)
     return _of_function(function)
 
 
@@ -154,47 +140,40 @@ def _got(getter: Any, thing: Any) -> Any:
 
 def _unbound(method: Any, owner: Any, /, *arguments: Any, **keywords: Any) -> Any:
     """Call a method that is written in C by its class, as in ``dict.get(owner, key)``."""
-    bound = getattr(real(owner), method.__name__) if is_stand_in(owner) else method.__get__(owner)
-    return callee(bound)(*arguments, **keywords)
+    if not is_stand_in(owner):
+        return callee(real_call(method.__get__, owner))(*arguments, **keywords)
+    if owner.__class__ is not method.__objclass__:
+        owner.refuse()
+    return real_call(callee(attribute(owner, method.__name__)), *arguments, **keywords)
 
 
 def _of_function(function: Any) -> Any:
-    """The replacement of a function or a bound method that is not rewritten."""
+    """The replacement of a function, or of a method in C, that `library` does not list."""
     owner = getattr(function, "__self__", None)
-    if isinstance(owner, logging.Logger):
-        return _of_logger(function)
     is_built_in = isinstance(function, BuiltinFunctionType | MethodWrapperType)
     if is_built_in and owner is not None and not isinstance(owner, ModuleType):
         return _of_method(function, owner)
-    module = getattr(function, "__module__", None)
-    if module in library.PURE_MODULES:
-        return partial(library.on_known_values, function)
-    if module in library.UNFOLLOWED_MODULES:
-        return library.unfollowed
-    home = getattr(function, "__globals__", {}).get("__name__")
-    is_of_dataclass = is_generated(function) and function.__name__ in ("__init__", "__eq__")
-    if home in _DELEGATING_MODULES or is_of_dataclass:
-        return partial(_natively, function)
-    return _refuse(function)
+    if is_generated(function) and function.__name__ in ("__init__", "__eq__"):
+        return partial(methods.natively, function)
+    if type(function) is not FunctionType:
+        return _refuse(function)
+    origin = function.__globals__.get("__name__"), function.__code__.co_qualname
+    if origin[0] == "collections" and origin[1] in _OF_NAMED_TUPLES:
+        return partial(methods.natively, function)
+    if origin == ("functools", "singledispatch.<locals>.wrapper"):
+        return partial(_dispatched, function)
+    is_manager = origin == ("contextlib", "contextmanager.<locals>.helper")
+    return (
+        function
+        if is_manager and is_rewritten(vars(function)["__wrapped__"])
+        else _refuse(function)
+    )
 
 
-def _natively(function: Any, /, *arguments: Any, **keywords: Any) -> Any:
-    """Call a function that only passes values on."""
-    if function.__name__ in MUTATING_METHODS:
-        RUN.require_writable(function.__self__ if type(function) is MethodType else arguments[0])
-    if function.__qualname__ == "_BaseExitStack.callback":
-        arguments = tuple(callee(each) if callable(each) else each for each in arguments)
-    return as_generated(real_call(function, *arguments, **keywords))
-
-
-def _of_logger(method: Any) -> Any:
-    if method.__name__ in _LOGGING:
-        RUN.assumptions["Logging changes nothing that a server reads."] = None
-        return texts.show
-    if method.__name__ == "isEnabledFor":
-        return lambda _: RUN.guess()
-    is_configured = method.__name__ == "setLevel" and RUN.is_starting  # a step could read the level
-    return method if is_configured or method.__name__ == "getChild" else _refuse(method)
+def _dispatched(function: Any, value: Any, /, *arguments: Any, **keywords: Any) -> Any:
+    """Call a function with `functools.singledispatch`."""
+    own = function.dispatch(library.models()[type](value))
+    return RUN.models.called(own, value, *arguments, **keywords)
 
 
 def _of_method(method: Any, owner: Any) -> Any:
@@ -204,18 +183,29 @@ def _of_method(method: Any, owner: Any) -> Any:
         return partial(library.models()[getattr(object, name)], owner)
     if name == "__subclasses__":
         return lambda: wrapped(method())
-    if name == "fromkeys":
-        return lambda keys, *value: method(RUN.models.to_list(keys), *value)
-    if isinstance(owner, _CONTAINERS):
-        return partial(_on_container, method, owner)
+    if name == "fromkeys" and owner in (dict, OrderedDict):
+        return lambda keys, *value: real_call(method, RUN.models.to_list(keys), *value)
+    if function := methods.unbound(method):
+        return partial(methods.on_container, function, owner)
     if isinstance(owner, str) and name in ("format", "join"):
         return partial(_joined if name == "join" else _formatted, owner)
     if name == "encode" and type(owner) is str and owner in RUN.sampled_texts:
         return lambda *_, **__: Encoded(BYTES, Constant(owner))
-    if isinstance(owner, str | bytes | int | float | re.Pattern):
+    if isinstance(owner, str | bytes | int | float | re.Pattern) and name != "format_map":
         return partial(library.on_known_values, method)
-    is_known = isinstance(owner, BaseException | type) or is_transparent(type(owner))
-    return method if name in _OBJECT_METHODS and is_known else _refuse(method)
+    return _of_object(method, owner) if name in _OBJECT_METHODS else _refuse(method)
+
+
+def _of_object(method: Any, owner: Any) -> Any:
+    """The replacement of a method that a class of the user's may inherit, and reach by `super`."""
+    kind = owner if isinstance(owner, type) else type(owner)
+    if is_stand_in(owner) or not (issubclass(kind, BaseException) or is_transparent(kind)):
+        return _refuse(method)
+    if method.__name__ == "__init__":
+        RUN.require_writable(owner)
+    if method.__name__ == "__getattribute__":
+        return lambda name: attributes(owner) if name == "__dict__" else real_call(method, name)
+    return method
 
 
 def _formatted(template: str, /, *values: Any, **named: Any) -> Any:
@@ -236,28 +226,6 @@ def _joined(separator: str, parts: Any) -> Any:
     return texts.text_from(lambda *own: separator.join(own), *values)
 
 
-def _on_container(method: Any, owner: Any, /, *arguments: Any, **keywords: Any) -> Any:
-    """Call a method of a real container. It only hashes and compares what it gets."""
-    name = method.__name__
-    if name in MUTATING_METHODS:
-        RUN.require_writable(owner)
-    if name == "sort":
-        owner[:] = RUN.models.sorted_list(owner, **keywords)
-        return None
-    given = [as_generated(each) for each in arguments]
-    if name in _TAKING_ITERABLES:
-        given = [real(each) for each in given]
-    for each in given:
-        require_restorable(each)
-    is_lookup = name in ("get", "pop", "discard") and isinstance(owner, dict | set)
-    if is_lookup and given and not is_known_key(given[0]):
-        given[0] = key_among(owner, given[0])
-        if given[0] is MISSING and name == "pop" and len(given) == 1:
-            raise deliberate(KeyError(arguments[0]))
-    result = real_call(method, *given, **keywords)
-    return wrapped(result) if name == "copy" and isinstance(owner, list) else result
-
-
 def _cached(function: Any, /, *arguments: Any, **keywords: Any) -> Any:
     """Call a function with `functools.cache`. Its result may be that of an earlier call, which is
     the same only if the arguments determine it."""
@@ -266,15 +234,19 @@ def _cached(function: Any, /, *arguments: Any, **keywords: Any) -> Any:
     result = callee(function.__wrapped__)(*arguments, **keywords) if is_known else MISSING
     if not (is_known and RUN.path.is_exact and is_constant(result)):
         RUN.refuse(f"a cache on {function.__qualname__}", "Remove the cache.")
+    with RUN.plainly():  # the cache may hold a result from before the module's last statement
+        kept = function(*arguments, **keywords)
+    if copy_described(kept) != copy_described(result):
+        RUN.refuse(f"a stale cache on {function.__qualname__}", "Remove the cache.")
     RUN.path.is_exact = was_exact
     return result
 
 
 def _of_class(kind: type) -> Any:
-    if issubclass(kind, Enum):
-        return lambda value: real_call(kind, _member_value(kind, value))
-    if issubclass(kind, BaseException):
-        return kind
+    if type(kind) is EnumType:
+        return partial(_member, kind)
+    if issubclass(kind, BaseException) and not hasattr(kind, "__del__"):
+        return _os_error if kind is OSError else kind
     if is_typeddict(kind):
         return callee(dict)
     maker: object = type(kind).__call__
@@ -285,13 +257,21 @@ def _of_class(kind: type) -> Any:
     return kind
 
 
-def _member_value(kind: Any, value: Any) -> Any:
-    if not is_stand_in(value):
-        return value
-    found = key_among([each.value for each in kind], value)
-    if found is MISSING:
-        raise deliberate(ValueError(f"the value is not a valid {kind.__name__}"))
-    return found
+def _os_error(*arguments: Any) -> OSError:
+    """An `OSError`. The number before its text chooses its class."""
+    return OSError(decided(arguments[0]), *arguments[1:]) if arguments[1:] else OSError(*arguments)
+
+
+def _member(kind: Any, value: Any) -> Any:
+    """Call an `Enum`."""
+    if type(value) is Choice:
+        value = value.decided()
+    found = key_among([each.value for each in kind], value) if is_stand_in(value) else value
+    if found is not MISSING:
+        return real_call(kind, found)
+    if kind._missing_.__func__ is not vars(Enum)["_missing_"].__func__:
+        return real_call(kind, decided(value))
+    raise deliberate(ValueError(f"the value is not a valid {kind.__name__}"))
 
 
 def _refuse(function: Any) -> Callable[..., NoReturn]:

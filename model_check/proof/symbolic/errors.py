@@ -8,7 +8,7 @@ only if it has one of these origins, and any other ends the path with a refusal:
 - `deliberate`, in a model or a stand-in that is not rewritten;
 - an operation on real values: one in the user's code, or one that `real_call` has applied.
 
-A rewritten model passes on an exception of the last two kinds only from `python_models.called`.
+A rewritten model passes on an exception of the last two kinds only from `python_iterators.called`.
 Otherwise a model could raise what another one raises when it is used wrongly.
 """
 
@@ -28,7 +28,7 @@ _PROVER_FOLDER = os.path.dirname(os.path.dirname(__file__)) + os.sep
 _DELIBERATE = "is deliberate"
 _ACCEPTED = "is accepted"
 """The keys of marks in an exception's ``__dict__``. They are no names of attributes."""
-_NAMES_ITS_CAUSE = re.compile(r"""['"]|\w\(\) |, not \w+$""")
+_NAMES_ITS_CAUSE = re.compile(r"""['"]|\(\) (missing|takes|got) |, not \w+$""")
 """A `TypeError` of Python's own that names a class, or a function whose arguments do not fit."""
 _OPERATOR_ON_NONE = re.compile(
     r"(unsupported operand type\(s\) for [^|%]+:|'.+' not supported between).*'NoneType'"

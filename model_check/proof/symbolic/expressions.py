@@ -262,9 +262,10 @@ class ExpressionRewriter:
             source = load("__source__") if is_first else self.visit(clause.iter)
             result = hook("each", source, lambda_of(["__element__"], body))
         producer = lambda_of(["__source__", "__consumer__"], result)
-        generator = hook("generated", self.visit(node.generators[0].iter), producer)
-        kind = _COLLECTED.get(type(node))
-        return hook("collected", ast.Constant(kind), generator) if kind else generator
+        source = self.visit(node.generators[0].iter)
+        if kind := _COLLECTED.get(type(node)):
+            return hook("collected", ast.Constant(kind), hook("generated", source, producer))
+        return hook("generated", hook("opened", source), producer)
 
     _setcomp = _dictcomp = _generatorexp = _listcomp
 

@@ -1,8 +1,9 @@
 """All that rewritten code calls. It finds this module as the built-in name `NAME`."""
 
 import sys
+import threading
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager, nullcontext
+from contextlib import contextmanager
 from types import FunctionType
 from typing import Any
 
@@ -17,6 +18,7 @@ from model_check.proof.symbolic.iteration import (
     Producer,
     as_generated,
     each,
+    opened,
     repeat,
     require_restorable,
 )
@@ -43,7 +45,7 @@ from model_check.proof.symbolic.patterns import (
     Open,
     unpacked,
 )
-from model_check.proof.symbolic.primitives import is_caught
+from model_check.proof.symbolic.primitives import is_caught, refuse_waiting
 from model_check.proof.symbolic.scalars import decided
 from model_check.proof.symbolic.texts import formatted, modulo
 
@@ -67,6 +69,7 @@ __all__ = [
     "item",
     "modulo",
     "new_set",
+    "opened",
     "repeat",
     "sequence",
     "spliced",
@@ -74,6 +77,7 @@ __all__ = [
     "writable",
 ]
 
+_LOCKS = (threading.Lock, type(threading.RLock()))
 NAME = "__symbolic__"
 BREAK = Signal.BREAK
 run = RUN
@@ -99,9 +103,8 @@ def new_tuple(items: list[Any]) -> Any:
     return sequence(items, tuple)
 
 
-def generated(iterable: Any, producer: Callable[[Any, Body], Any]) -> Generated:
+def generated(source: Any, producer: Callable[[Any, Body], Any]) -> Generated:
     """A generator expression. ``producer`` passes its elements for an iterable to a body."""
-    source = as_generated(iterable)
     return Generated(lambda body: producer(source, body))
 
 
@@ -149,11 +152,25 @@ def raised(error: Any) -> Any:
 def context(manager: Any) -> Any:
     """The context manager of a ``with`` statement."""
     kind = type(manager)
-    if kind.__module__ == "_thread" or kind is RUN.models.Lock:  # these catch no exception
-        return nullcontext(True)
+    if issubclass(kind, RUN.models.Lock):  # it catches no exception
+        return manager
+    if kind in _LOCKS:
+        return _holding(manager)
     if not is_transparent(kind):
         RUN.refuse(f"`with` on a {kind.__qualname__}", "Let the adapter put a plain object there.")
+    require_restorable(vars(manager).get("gen") if kind.__module__ == "contextlib" else None)
     return _handled_by(manager)
+
+
+@contextmanager
+def _holding(lock: Any) -> Iterator[bool]:
+    """Hold a real lock, which all servers share."""
+    if not lock.acquire(blocking=False):
+        refuse_waiting()
+    try:
+        yield True
+    finally:
+        lock.release()
 
 
 @contextmanager

@@ -60,6 +60,7 @@ def rewrite_imports() -> None:
     setattr(builtins, hooks.NAME, hooks)
     sys.dont_write_bytecode = True
     monitor_exceptions()
+    _own_module("python_iterators")
     _own_module("python_objects")
     _own_module("python_containers")
     RUN.models = _own_module("python_models")

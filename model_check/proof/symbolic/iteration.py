@@ -6,15 +6,15 @@ each element. So any loop, however deep in generators, comes down to one over a 
 """
 
 from collections import deque
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterator
 from functools import partial
 from inspect import GEN_CREATED, getgeneratorstate
 from types import FunctionType, GeneratorType
-from typing import Any
+from typing import Any, NoReturn
 
 from model_check.proof.interpreter.terms import ZERO, Sym, term_of
 from model_check.proof.symbolic.arithmetic import greater
-from model_check.proof.symbolic.branches import Signal, Snapshot, with_merged_paths
+from model_check.proof.symbolic.branches import Signal, Snapshot, reading_only, with_merged_paths
 from model_check.proof.symbolic.descriptions import Opaque, Rows
 from model_check.proof.symbolic.errors import deliberate, real_call
 from model_check.proof.symbolic.execution import RUN, StartOver
@@ -24,7 +24,7 @@ from model_check.proof.symbolic.lists import SymbolicList, sequence
 from model_check.proof.symbolic.loops import run_loop
 from model_check.proof.symbolic.scalars import any_integer, index_term, number, term_from
 from model_check.proof.symbolic.stand_ins import StandIn, Unknown, may_raise
-from model_check.proof.symbolic.subsets import real
+from model_check.proof.symbolic.subsets import SymbolicSubset, real
 
 type Body = Callable[[Any], Any]
 
@@ -36,8 +36,11 @@ MOST_UNDETERMINED = 2
 """A ``while`` loop is summarised after more iterations than this have had several paths."""
 ANY_ORDER = "No step depends on the order of a set's members."
 
+_GIVE_A_DEFAULT = "Give `next` a default."
 _IN_ORDER = frozenset(range(8))
 """A set of such numbers has them in ascending order."""
+_READ_BY_POSITION = (list, tuple, range, frozenset)
+"""Their iterators hold nothing that a later change could make wrong."""
 _FORKING: set[object] = set()
 """The loops in which several iterations have had more than one path."""
 
@@ -65,7 +68,7 @@ class SymbolicRange(StandIn):
 
     def __getitem__(self, key: Any) -> Any:
         if type(key) is slice:
-            return RUN.models.to_list(self)[key] if key != slice(None, None, -1) else reversed(self)
+            return reversed(self) if key == slice(None, None, -1) else self.refuse()
         index = index_term(key)
         position = index + self.length if RUN.decide(index < 0) else index
         if not RUN.decide(within(position, self.length)):
@@ -113,7 +116,7 @@ class Generated:
     def __init__(self, producer: Callable[[Body], Any] | None) -> None:
         self.producer = producer
         self.is_exhausted = False
-        self._rest: list[Any] | None = None
+        self._ahead: tuple[Snapshot, list[Any]] | None = None
 
     def run(self, body: Body) -> Any:
         """Pass each element to a body, and return the result by which that has ended the loop."""
@@ -126,22 +129,45 @@ class Generated:
                 "Collect its elements in a list, and use an index.",
             )
         RUN.require_writable(self).producer = None
-        signal = producer(body)
+        try:
+            signal = producer(body)
+        except StopIteration:  # Python turns it into another error, unless it is the loop's own
+            RUN.refuse("a StopIteration in a generator, or in a loop over one", _GIVE_A_DEFAULT)
         self.is_exhausted = signal is None
         return signal
 
-    def __iter__(self) -> Iterator[Any]:
-        elements: SymbolicList = RUN.models.to_list(self)
-        return iter(elements)
+    def __iter__(self) -> Generated:
+        return self
 
     def __next__(self) -> Any:
-        """Only a library calls this, in its loop over a class whose ``__iter__`` returns it."""
-        if self._rest is None:
-            self._rest = [*self][::-1]
-            self.is_exhausted = False  # so `run` refuses it
-        if not self._rest:
+        """Only code that is not rewritten calls this. All elements are computed at the first call,
+        which gives the same as long as that has no effect, and nothing changes what it has read."""
+        if self._ahead is None:
+            self._ahead = self._read_ahead()
+        snapshot, elements = self._ahead
+        if snapshot.changed():
+            _refuse_reading_ahead()
+        if not elements:
             raise deliberate(StopIteration())
-        return self._rest.pop()
+        return elements.pop()
+
+    def _read_ahead(self) -> tuple[Snapshot, list[Any]]:
+        producer = self.producer
+        reachable = Snapshot(producer).objects
+        try:
+            with reading_only(each for each in reachable if type(each) is not Generated):
+                elements = [*RUN.models.to_list(self)]
+        except Exception:
+            _refuse_reading_ahead()
+        self.is_exhausted = False  # so `run` refuses it
+        return Snapshot(producer), elements[::-1]
+
+
+def _refuse_reading_ahead() -> NoReturn:
+    RUN.refuse(
+        "a generator with effects, or whose values change, where they are taken one by one",
+        "Pass `list(...)` of it.",
+    )
 
 
 class Producer:
@@ -177,6 +203,40 @@ def require_restorable(iterator: object) -> None:
             RUN.refuse("an iterator that is advanced within a loop", "Use a list and an index.")
 
 
+def opened(iterable: Any) -> Any:
+    """Do what `iter` does at once, and return what `each` can loop over later."""
+    iterable = as_generated(iterable)
+    kind = type(iterable)
+    if kind in (set, SymbolicSubset) or (kind is SymbolicList and iterable.kind is deque):
+        return Generated(partial(_each_if_unchanged, iterable, _members(iterable)))
+    if issubclass(kind, StandIn | Generated | RUN.models.Count) or kind in _READ_BY_POSITION:
+        return iterable
+    if type(getattr(kind, "__iter__", None)) is not FunctionType:
+        return real_call(iter, iterable)
+    iterator = _own_iterator(iterable)
+    return iterator if type(iterator) is Generated else Generated(partial(_each_known, iterator))
+
+
+def _members(container: Any) -> tuple[Any, ...]:
+    if type(container) is SymbolicSubset:
+        return (*container.has.values(),) if container.real is None else _members(container.real)
+    return (*(container.items if type(container) is SymbolicList else container),)
+
+
+def _each_if_unchanged(container: Any, before: tuple[Any, ...], body: Body) -> Any:
+    if [*map(id, _members(container))] != [*map(id, before)]:
+        RUN.refuse("a change of a container that an iterator is about to read", "Loop over a copy.")
+    return each(container, body)
+
+
+def _own_iterator(iterable: Any) -> Any:
+    """The result of an ``__iter__`` that is written in Python."""
+    iterator = RUN.models.called(type(iterable).__iter__, iterable)
+    if not hasattr(type(iterator), "__next__"):
+        raise deliberate(TypeError("iter() returned a non-iterator"))
+    return as_generated(iterator)
+
+
 def each(iterable: Any, body: Body) -> Any:
     """Run a ``for`` loop, and return the result by which its body has ended it, or None."""
     iterable = as_generated(real(iterable))
@@ -196,18 +256,16 @@ def each(iterable: Any, body: Body) -> Any:
         unknowns = [Unknown()] * count if RUN.chance else [Rows(count.term, (Opaque(None),))]
         return each(sequence(unknowns), body)
     if type(getattr(kind, "__iter__", None)) is FunctionType and not issubclass(kind, StandIn):
-        iterator = RUN.models.called(kind.__iter__, iterable)
-        if iterator is not iterable:
-            return each(iterator, body)
+        iterator = _own_iterator(iterable)
+        return iterator.run(body) if type(iterator) is Generated else _each_known(iterator, body)
     if kind in (set, frozenset) and not all(each in _IN_ORDER for each in iterable):
         RUN.assumptions[ANY_ORDER] = None
-    require_restorable(iterable)
-    return _each_known(iterable, body)
+    return _each_known(real_call(iter, iterable), body)
 
 
-def _each_known(elements: Iterable[Any], body: Body) -> Any:
+def _each_known(iterator: Iterator[Any], body: Body) -> Any:
     loop = _KnownLoop(body)
-    iterator = real_call(iter, elements)
+    require_restorable(iterator)
     while (element := real_call(next, iterator, Signal.DONE)) is not Signal.DONE:
         if (signal := loop.iterate(element)) is not None:
             return signal
@@ -250,7 +308,9 @@ def _each_in_list(values: SymbolicList, body: Body) -> Any:
         is_changed = type(item) is not Rows and values.items is not old
         if is_changed and not (was_known and values.is_known):
             _refuse_changed_list()
-        if is_changed and values.kind is deque and len(values.items) != len(old):
+        if is_changed and values.kind is deque:
+            if len(values.items) == len(old):
+                _refuse_changed_list()
             raise deliberate(RuntimeError("deque mutated during iteration"))
         place += 1
     return None
@@ -269,7 +329,7 @@ def _each_in_rows(values: SymbolicList, rows: Rows, body: Body) -> Any:
 
 def _refuse_changed_list() -> None:
     RUN.refuse(
-        "a change of a list of unknown length within a loop over it",
+        "a change of a deque, or of a list of unknown length, within a loop over it",
         "Loop over a copy, or leave the loop after the change.",
     )
 

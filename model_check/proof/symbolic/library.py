@@ -2,42 +2,46 @@
 
 - `models` has a replacement for each function that must not see a stand-in.
 - `TRANSPARENT` functions only move values around, or apply operators to them.
-- The functions of `PURE_MODULES` run as they are on known values, and otherwise give `Unknown`.
+- `PURE` functions run as they are on known values, and otherwise give `Unknown`.
 """
 
 import ast
 import base64
+import binascii
 import bisect
-import builtins
 import contextlib
 import copy
 import dataclasses
 import datetime
 import functools
+import hashlib
 import heapq
+import io
 import itertools
 import json
-import logging
+import math
 import operator
 import os
 import pickle
 import queue
 import random
+import re
 import secrets
 import statistics
 import sys
 import threading
 import time
+import traceback
 import types
 import typing
 import uuid
-import warnings
+import zlib
 from collections import Counter
 from collections.abc import Callable
 from functools import cache, partial
 from typing import Any
 
-from model_check.proof.symbolic import encodings, operations, texts
+from model_check.proof.symbolic import encodings, methods, operations, texts
 from model_check.proof.symbolic.built_ins import built_in_models
 from model_check.proof.symbolic.encodings import BASE64, BYTES, HEX, JSON, PICKLE, REPR, Encoded
 from model_check.proof.symbolic.errors import deliberate, real_call
@@ -45,21 +49,24 @@ from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.heap import Encoding, built, copy_described, is_constant
 from model_check.proof.symbolic.iteration import Generated, as_generated, require_restorable
 from model_check.proof.symbolic.lists import SymbolicList
+from model_check.proof.symbolic.loggers import logger_models, show_silently
 from model_check.proof.symbolic.objects import contents
 from model_check.proof.symbolic.operations import is_stand_in
 from model_check.proof.symbolic.scalars import Choice, any_integer
 from model_check.proof.symbolic.stand_ins import Unknown, may_raise, require_no_function
 
-PURE_MODULES = frozenset({"math", "zlib", "binascii", "re", "textwrap", "string", "statistics"})
-UNFOLLOWED_MODULES = frozenset({"hashlib", "_hashlib", "_blake2", "pprint", "traceback"})
-"""Their results are always `Unknown`."""
+_OF_MATH = "copysign exp fabs fsum gcd isclose isfinite isinf isnan isqrt log log2 pow prod sqrt"
+PURE: tuple[Any, ...] = (
+    *(ord, chr, hex, bin, pow, os.path.join, os.path.basename, os.path.dirname, datetime.timedelta),
+    *(getattr(math, name) for name in _OF_MATH.split()),
+    *(re.compile, re.escape, re.findall, re.fullmatch, re.match, re.search, re.split, re.sub),
+    *(zlib.adler32, zlib.crc32, binascii.crc32, statistics.fmean, statistics.mean),
+)
 TRANSPARENT = (
-    *(abs, issubclass, object, slice, super, property, staticmethod, classmethod),
+    *(abs, object, slice, super, partial, types.SimpleNamespace, contextlib.nullcontext),
     *(operator.add, operator.sub, operator.eq, operator.ne, operator.not_, operator.neg),
     *(operator.lt, operator.le, operator.gt, operator.ge, operator.attrgetter, operator.itemgetter),
-    *(dataclasses.replace, dataclasses.fields, dataclasses.is_dataclass, typing.cast, partial),
-    *(typing.assert_never, typing.get_args, types.SimpleNamespace, contextlib.nullcontext),
-    *(logging.getLogger, logging.basicConfig, functools.wraps, functools.update_wrapper),
+    *(dataclasses.replace, typing.cast, typing.assert_never),
 )
 _CLOCKS = "Clocks and random numbers may have any value."
 
@@ -94,10 +101,34 @@ def _as_symbolic(result: Any) -> Any:
     return Unknown() if contents(result) is None else built(copy_described(result))
 
 
-def unfollowed(*arguments: object, **keywords: object) -> Unknown:
-    """A function without effects whose result is not followed."""
-    require_no_function(*arguments, *keywords.values())
+def _digest(data: Any = b"", /) -> Unknown:
+    """A function of `hashlib`."""
+    if not isinstance(data, bytes):
+        RUN.refuse("a hash function for a value that is no `bytes`", "Encode the value first.")
     return Unknown()
+
+
+def _traceback() -> Unknown:
+    """`traceback.format_exc`, which goes on if the exception's ``__str__`` raises another."""
+    show_silently(sys.exception())
+    return Unknown(str)
+
+
+def _print(
+    *values: object, sep: Any = None, end: Any = None, file: Any = None, flush: bool = False
+) -> None:
+    stream = sys.stdout if file is None else file
+    is_plain = all(each is None or isinstance(each, str) for each in (sep, end))
+    if not (is_plain and type(stream) is io.TextIOWrapper and type(flush) is bool):
+        RUN.refuse("`print` with these options", "Print only to `sys.stdout` and `sys.stderr`.")
+    texts.printed(*values)
+
+
+def _write(text: Any, /) -> Any:
+    """The method ``write`` of a standard stream."""
+    if not isinstance(text, str):
+        raise deliberate(TypeError("write() argument must be str"))
+    return RUN.models.length(text)
 
 
 # --- encodings -----------------------------------------------------------------------------------
@@ -173,7 +204,7 @@ def models() -> dict[Any, Callable[..., Any]]:
         str: texts.string,
         repr: texts.representation,
         format: lambda value, specification="": texts.formatted((value, "", specification)),
-        print: texts.printed,
+        print: _print,
         any: own.any_of,
         all: own.all_of,
         sum: own.total,
@@ -189,8 +220,8 @@ def models() -> dict[Any, Callable[..., Any]]:
         dataclasses.asdict: encodings.fields_as(dict),
         dataclasses.astuple: encodings.fields_as(tuple),
         functools.reduce: own.reduced,
-        bisect.bisect_left: partial(own.bisection, is_right=False),
-        bisect.bisect_right: partial(own.bisection, is_right=True),
+        bisect.bisect_left: partial(own.bisection, False),
+        bisect.bisect_right: partial(own.bisection, True),
         heapq.nlargest: own.largest,
         heapq.nsmallest: own.smallest,
         statistics.median: own.median,
@@ -219,20 +250,16 @@ def models() -> dict[Any, Callable[..., Any]]:
         random.getrandbits: lambda bits: _random_between(0, 2**bits - 1),
         random.choice: own.pick,
         random.shuffle: own.shuffle,
-        logging.LoggerAdapter: lambda logger, *_, **__: logger,
+        threading.Lock: own.Lock,
+        threading.RLock: own.RLock,
+        queue.Queue: own.Queue,
+        queue.SimpleQueue: own.SimpleQueue,
+        traceback.format_exc: _traceback,
+        traceback.print_exc: lambda: show_silently(sys.exception()),
     }
-    pure = (
-        ord,
-        chr,
-        os.path.join,
-        os.path.basename,
-        os.path.dirname,
-        hex,
-        bin,
-        pow,
-        datetime.timedelta,
-    )
-    found |= {each: partial(on_known_values, each) for each in pure}
+    found |= {each: partial(on_known_values, each) for each in PURE}
+    found |= {each: partial(methods.natively, each) for each in methods.IN_PYTHON}
+    found |= logger_models()
     return found | built_in_models() | _alike()
 
 
@@ -241,20 +268,16 @@ def _alike() -> dict[Any, Callable[..., Any]]:
     own = RUN.models
     clocks = time.time, time.monotonic, time.perf_counter, time.process_time
     draws = random.random, random.uniform, random.gauss, random.expovariate, random.triangular
-    logs = (getattr(logging, name) for name in ("debug", "info", "warning", "error", "exception"))
     groups: list[tuple[Callable[..., Any], tuple[Any, ...]]] = [
         (partial(_any, float), (*clocks, *draws)),
         (partial(_any, int), (time.time_ns, time.monotonic_ns, time.perf_counter_ns, os.getpid)),
-        (partial(_any, int), (builtins.id, builtins.hash)),
         (partial(_any, None), (datetime.datetime.now, datetime.datetime.utcnow, uuid.uuid4)),
         (partial(_any, str), (secrets.token_hex, time.strftime)),
         (partial(_any, bytes), (os.urandom, secrets.token_bytes)),
-        (texts.show, (*logs, logging.critical, logging.log, warnings.warn)),
+        (_digest, (hashlib.md5, hashlib.sha1, hashlib.sha256, hashlib.sha512, hashlib.blake2b)),
         (_nothing, (random.seed, time.sleep, sys.stdout.flush, sys.stderr.flush)),
-        (_nothing, (sys.stdout.write, sys.stderr.write)),
+        (_write, (sys.stdout.write, sys.stderr.write)),
         (own.Event, (threading.Event,)),
-        (own.Lock, (threading.Lock, threading.RLock)),
-        (own.Queue, (queue.Queue, queue.SimpleQueue)),
         (own.Random, (random.Random, random.SystemRandom)),
     ]
     return {each: model for model, functions in groups for each in functions}

@@ -68,17 +68,24 @@ class SymbolicList(ListStore, made_as="list"):
 
     def __iter__(self) -> Iterator[Any]:
         if self.is_known:
-            return iter(self.items)
+            return self._known_elements()
         length = number(self.length).decided()
         return self.refuse() if length is None else iter([self[each] for each in range(length)])
+
+    def _known_elements(self) -> Iterator[Any]:
+        """Its elements, for code that is not rewritten. That may change it between two of them."""
+        items = self.items
+        for item in items:
+            yield item
+            if [*map(id, self.items)] != [*map(id, items)]:
+                RUN.refuse("a change of a list while a library reads it", "Pass a copy.")
 
     def __contains__(self, value: object) -> bool:
         return bool(RUN.models.has_element(self, value))
 
     def __getitem__(self, key: Any) -> Any:
         if type(key) is slice:
-            if self.kind is deque:
-                raise deliberate(TypeError("sequence index must be integer, not 'slice'"))
+            self._require_slices()
             return sequence(self._sliced(key), self.kind)
         if type(key) is int and self.is_known:
             return real_call(operator.getitem, self.items, key)
@@ -91,6 +98,14 @@ class SymbolicList(ListStore, made_as="list"):
         if self.is_known and not all(issubclass(type(it), int | StandIn) for it in self.items):
             return self.items[number(position)]
         return element_of(as_rows(self.items), position)
+
+    def _require_slices(self) -> None:
+        if self.kind is deque:
+            raise deliberate(TypeError("sequence index must be integer, not 'slice'"))
+
+    def _require_mutable(self) -> None:
+        if self.kind is tuple:
+            raise deliberate(TypeError("a tuple cannot be changed"))
 
     def _position(self, key: object) -> Sym:
         """The position that an index names.
@@ -113,7 +128,7 @@ class SymbolicList(ListStore, made_as="list"):
         return lesser(self.length, index)
 
     def _bounds(self, key: slice) -> tuple[Sym, Sym]:
-        if key.step is not None and key.step != 1:
+        if key.step is not None and index_term(key.step) is not ONE:
             self.refuse()
         start = self._bound(key.start, ZERO)
         if key.stop is None:
@@ -180,23 +195,25 @@ class SymbolicList(ListStore, made_as="list"):
         """The position of the first element that equals a value."""
         return RUN.models.position_in(self, *arguments)
 
-    def count(self, value: object) -> Any:
+    def count(self, value: object, /) -> Any:
         """The number of elements that equal a value."""
         return RUN.models.count_in(self, value)
 
     # --- changing --------------------------------------------------------------------------------
 
     def _become(self, items: list[Any]) -> None:
-        if self.kind is tuple:
-            raise deliberate(TypeError("a tuple cannot be changed"))
         RUN.require_writable(self).items = sequence(items).items
 
     def _replace(self, start: Sym, stop: Sym, items: list[Any]) -> None:
         self._become(self._between(ZERO, start) + items + self._between(stop, self.length))
 
     def __setitem__(self, key: Any, value: Any) -> None:
+        self._require_mutable()
         if type(key) is slice:
-            items = RUN.models.to_list(value).items
+            self._require_slices()
+            old, items = self.length, RUN.models.to_list(value).items
+            if self.length is not old:  # Python's versions differ in when they read the bounds
+                self.refuse()
             self._replace(*self._bounds(key), items)
         else:
             position = self._position(key)
@@ -205,7 +222,9 @@ class SymbolicList(ListStore, made_as="list"):
             self._replace(position, position + 1, [value])
 
     def __delitem__(self, key: Any) -> None:
+        self._require_mutable()
         if type(key) is slice:
+            self._require_slices()
             self._replace(*self._bounds(key), [])
         else:
             position = self._position(key)
@@ -223,37 +242,42 @@ class SymbolicList(ListStore, made_as="list"):
         self._become((self * count).items)
         return self
 
-    def append(self, value: object) -> None:
+    def append(self, value: object, /) -> None:
         """Add an element at the end."""
         self._become([*self.items, value])
 
-    def appendleft(self, value: object) -> None:
+    def appendleft(self, value: object, /) -> None:
         """Add an element at the beginning."""
         self._become([value, *self.items])
 
-    def extend(self, values: object) -> None:
+    def extend(self, values: object, /) -> None:
         """Add elements at the end, one by one."""
         if type(values) in (SymbolicList, list, tuple):
             self._become(self.items + items_of(values))
         else:
             RUN.models.extend(self, values)
 
-    def insert(self, index: object, value: object) -> None:
+    def insert(self, index: object, value: object, /) -> None:
         """Add an element before an index."""
-        position = self._bound(index, ZERO)
+        position = self._bound(number(index_term(index)), ZERO)
         self._replace(position, position, [value])
 
-    def pop(self, index: object = -1) -> Any:
-        """Remove the element at an index, and return it."""
+    def pop(self, *index: object) -> Any:
+        """Remove the element at an index, or the last one, and return it."""
+        if len(index) > (self.kind is list):
+            raise deliberate(TypeError("pop() got too many arguments"))
+        return self._take(number(index_term(index[0])) if index else -1)
+
+    def _take(self, index: object) -> Any:
         value = self[index]
         del self[index]
         return value
 
     def popleft(self) -> Any:
         """Remove the first element, and return it."""
-        return self.pop(0)
+        return self._take(0)
 
-    def remove(self, value: object) -> None:
+    def remove(self, value: object, /) -> None:
         """Remove the first element that equals a value."""
         del self[self.index(value)]
 
@@ -263,11 +287,11 @@ class SymbolicList(ListStore, made_as="list"):
 
     def reverse(self) -> None:
         """Reverse the order of the elements."""
-        self._become(self[::-1].items)
+        self._become(self._sliced(slice(None, None, -1)))
 
     def sort(self, **options: Any) -> None:
         """Sort the elements."""
-        self._become(RUN.models.sorted_list(self, **options).items)
+        RUN.models.sort(self, **options)
 
     def __getattr__(self, name: str) -> Any:
         if hasattr(self.kind, name):

@@ -5,6 +5,7 @@ such as a tuple or a frozen dataclass, has no identity that a change could show.
 mutable, and are first made `blank`, so that they can be parts of themselves.
 """
 
+import contextlib
 import sys
 from collections import Counter, OrderedDict, UserDict, defaultdict, deque
 from collections.abc import Callable, Hashable, Sequence
@@ -23,15 +24,18 @@ from types import (
     SimpleNamespace,
     WrapperDescriptorType,
 )
-from typing import Any, NamedTuple
+from typing import Any, ClassVar, NamedTuple
 
 from model_check.proof.symbolic.descriptions import Rows
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.stand_ins import ListStore, Store
 
-_DICTS = (dict, defaultdict, Counter, OrderedDict)
-_BUILT_IN_BASES = frozenset({object, tuple, SimpleNamespace, UserDict, *_DICTS})
-_BASE_MODULES = ("abc", "typing", "collections.abc", "contextlib")
+_BUILT_IN_BASES = frozenset(
+    {object, tuple, SimpleNamespace, UserDict, dict, Counter, OrderedDict}
+    | {contextlib.AbstractContextManager, contextlib.ContextDecorator, contextlib.nullcontext}
+    | {contextlib._GeneratorContextManager, contextlib._GeneratorContextManagerBase}
+)
+_BASE_MODULES = ("abc", "typing", "collections.abc")
 """The modules whose classes add no state, and only call the methods of their subclass."""
 _METHODS_IN_C = (MethodDescriptorType, WrapperDescriptorType)
 _IMMUTABLE = 1 << 8
@@ -62,6 +66,25 @@ class Closure:
     """Its globals."""
 
 
+class Model:
+    """An object in plain Python that takes the place of one of the library. It passes for one of
+    the ``real`` class, and refuses whatever else such an object has."""
+
+    _real: ClassVar[type]
+
+    def __init_subclass__(cls, real: type) -> None:
+        cls._real = real
+
+    @property  # type: ignore[misc]
+    def __class__(self) -> type:
+        return self._real
+
+    def __getattr__(self, name: str) -> Any:
+        if name.startswith("__") or not RUN.is_on:  # Python itself looks for such names
+            raise AttributeError(name)
+        RUN.refuse(f"`{name}` of a {self._real.__name__}", "Use a plain object of your own class.")
+
+
 def once_per_class[T](function: Callable[[Any], T]) -> Callable[[Any], T]:
     """`functools.cache`, with a type that takes classes, which mypy does not find hashable."""
     return cache(function)
@@ -71,6 +94,8 @@ def once_per_class[T](function: Callable[[Any], T]) -> Callable[[Any], T]:
 def is_transparent(kind: type) -> bool:
     """Whether all state of a class's instances is in their attributes and items, and all its own
     methods are rewritten."""
+    if kind is defaultdict:  # only the model of its constructor redirects the calls of its factory
+        return True
     return not issubclass(kind, Enum | type) and all(map(_is_plain_base, kind.__mro__))
 
 

@@ -8,7 +8,7 @@ from typing import Any
 
 from model_check.proof.symbolic.errors import deliberate
 from model_check.proof.symbolic.execution import RUN
-from model_check.proof.symbolic.iteration import as_generated, require_restorable
+from model_check.proof.symbolic.iteration import Generated, as_generated, require_restorable
 from model_check.proof.symbolic.lists import SymbolicList, sequence
 from model_check.proof.symbolic.operations import identical, spliced
 from model_check.proof.symbolic.scalars import number
@@ -23,10 +23,16 @@ def unpacked(value: Any, count: int, star: int | None) -> Any:
         return _unknown_parts(count, star, list)
     if star is None and (type(value) is not SymbolicList or value.is_known):
         require_restorable(value)
-        return as_generated(value)
+        value = as_generated(value)
+        return _taken(value, count) if type(value) is Generated else value
     if (parts := _parts_of_list(sequence(spliced(value)), count, star)) is None:
         raise deliberate(ValueError(f"the number of values to unpack does not fit {count} targets"))
     return parts
+
+
+def _taken(elements: Generated, count: int) -> Any:
+    """The elements that Python takes for some targets. It asks for one more, to see the end."""
+    return unpacked(RUN.models.to_list(RUN.models.sliced(elements, count + 1)), count, None)
 
 
 def _unknown_parts(count: int, star: int | None, rest: type) -> tuple[Any, ...]:

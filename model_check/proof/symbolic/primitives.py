@@ -1,21 +1,26 @@
 """The few operations of `python_models` that plain Python cannot express."""
 
-from collections.abc import Iterable
+import bisect
+from collections import deque
+from collections.abc import Callable, Iterable
 from typing import Any, NoReturn
 
-from model_check.proof.interpreter.terms import maximum, minimum
+from model_check.proof.interpreter.terms import disjunction, maximum, minimum, term_of
 from model_check.proof.symbolic.arithmetic import greater, lesser
+from model_check.proof.symbolic.branches import with_merged_paths
+from model_check.proof.symbolic.classes import is_rewritten
 from model_check.proof.symbolic.descriptions import ATOMS
 from model_check.proof.symbolic.encodings import convert_text
-from model_check.proof.symbolic.execution import RUN, Abandoned, ArbitraryError, Interruption
-from model_check.proof.symbolic.iteration import ANY_ORDER, Generated, SymbolicRange
+from model_check.proof.symbolic.errors import real_call
+from model_check.proof.symbolic.execution import RUN, ArbitraryError, Interruption
+from model_check.proof.symbolic.iteration import ANY_ORDER, SymbolicRange, opened
 from model_check.proof.symbolic.lists import SymbolicList
-from model_check.proof.symbolic.operations import is_stand_in
+from model_check.proof.symbolic.operations import is_stand_in, item
 from model_check.proof.symbolic.scalars import Number, any_integer, index_term, number
 from model_check.proof.symbolic.stand_ins import Store
 from model_check.proof.symbolic.subsets import undecided
 
-__all__ = ["any_integer", "convert_text"]
+__all__ = ["any_integer", "convert_text", "item", "opened"]
 
 
 def are_integers(*values: object) -> bool:
@@ -41,8 +46,80 @@ def is_scalar(value: object) -> bool:
 
 
 def is_indexed(value: object) -> bool:
-    """Whether an iterable's elements can be had by their positions."""
-    return type(value) in (SymbolicList, SymbolicRange, range, list, tuple, RUN.models.Count)
+    """Whether an iterator would read an iterable by its positions, and notice no change of it."""
+    is_sequence = type(value) in (SymbolicList, SymbolicRange, range, list, tuple)
+    return is_sequence and value.__class__ is not deque
+
+
+def is_same_object(one: object, other: object) -> bool:
+    """Python's own ``is``. If it holds of stand-ins, it holds of their values."""
+    return one is other
+
+
+def has_own_equality(value: object) -> bool:
+    """Whether the user's code defines ``==`` for a value."""
+    return is_rewritten(type(value).__eq__)
+
+
+def is_plainly_ordered(*values: object) -> bool:
+    """Whether values are integers or tuples of them, whose order is total and runs no code."""
+    parts = (part for each in values for part in (each if type(each) is tuple else (each,)))
+    return all(type(each) in (int, bool, Number) for each in parts)
+
+
+def integer(value: object) -> Any:
+    """`operator.index`, which leaves an unknown as it is."""
+    return number(index_term(value))
+
+
+def set_unchecked(thing: object, name: str, value: object) -> None:
+    """Set an attribute, even of an object that must not change."""
+    object.__setattr__(thing, name, value)
+
+
+def bisected(is_after: Callable[[int], bool], low: int, high: int) -> int:
+    """The position at which the real bisection ends."""
+    return bisect.bisect_left(range(high), True, low, high, key=is_after)
+
+
+def without_exception[T](function: Callable[[], T]) -> T:
+    """Call a function for a model that cannot tell what an exception would leave behind."""
+    try:
+        return function()
+    except Exception as error:
+        what = f"a {type(error).__name__} while a list is sorted or searched"
+        RUN.refuse(what, "Let the comparisons and the `key` raise nothing.")
+
+
+def purely[T](function: Callable[[], T]) -> T:
+    """Call a function that runs the user's code more often than Python would, or in another order.
+    So it must have no effect."""
+    result: T = with_merged_paths(lambda: without_exception(function), is_pure=True)
+    return result
+
+
+def refuse_arguments(name: str) -> NoReturn:
+    """Refuse a call that the model of a function does not cover."""
+    RUN.refuse(f"`{name}` with these arguments", "Call it in its plainest form.")
+
+
+def refuse_sum_of_floats() -> NoReturn:
+    """Refuse a sum for which Python keeps track of its rounding errors."""
+    RUN.refuse("`sum` of floats", "Add them in a loop, or use `math.fsum`.")
+
+
+def refuse_view() -> NoReturn:
+    """Refuse an operation that the views of `python_containers` lack."""
+    RUN.refuse("this use of the keys, values or items of a dict", "Loop over them.")
+
+
+def require_same_keys(subset: Any, before: Any) -> None:
+    """Refuse a loop over a dict by server that replaces one of its keys by another."""
+    own = undecided(subset)
+    has = own.has if own is not None else {key: term_of(key in subset) for key in before.has}
+    is_changed = disjunction(has[key] & ~had for key, had in before.has.items())
+    if RUN.decide(is_changed) and subset.size() == before.size():
+        RUN.refuse("a change of a dict's keys within a loop over it", "Loop over a copy.")
 
 
 def extreme(one: object, other: object, *, is_greatest: bool) -> Any:
@@ -50,15 +127,9 @@ def extreme(one: object, other: object, *, is_greatest: bool) -> Any:
     return number((greater if is_greatest else lesser)(index_term(one), index_term(other)))
 
 
-def require(holds: object) -> None:
-    """Go on only if a condition holds."""
-    if not holds:
-        RUN.interrupt(Abandoned())
-
-
 def refuse_changed_list() -> None:
-    """Refuse a loop over `zip` that changes the length of one of its lists, and goes on."""
-    RUN.refuse("a change of a list within a loop over it", "Loop over a copy.")
+    """Refuse a ``key`` that changes the list which is being sorted."""
+    RUN.refuse("a change of a list while it is sorted", "Use `sorted`.")
 
 
 def refuse_indexed_dict() -> NoReturn:
@@ -123,14 +194,11 @@ def refuse_waiting() -> NoReturn:
 
 
 def refuse_sorting() -> NoReturn:
-    """Refuse to sort a list of unknown length that may be out of order."""
-    RUN.refuse("sorting a list of unknown length", "Keep the list in its order.")
-
-
-def refuse_further_use(values: object) -> None:
-    """Note that a model has taken more elements of a generator than Python would have."""
-    if type(values) is Generated:
-        values.is_exhausted = False
+    """Refuse to sort or bisect a list of unknown length that may be out of order."""
+    RUN.refuse(
+        "sorting or bisecting a list of unknown length that may be out of order",
+        "Keep the list in its order, and search it with a loop.",
+    )
 
 
 def sorted_subset(values: object) -> Any:
@@ -144,7 +212,7 @@ def in_order(elements: Iterable[Any], keys: Iterable[Any] | None, *, reverse: bo
     values = list(elements)
     if keys is not None or not are_integers(*values):
         ranks = values if keys is None else list(keys)
-        places = sorted(range(len(values)), key=ranks.__getitem__, reverse=reverse)
+        places = real_call(sorted, range(len(values)), key=ranks.__getitem__, reverse=reverse)
         return SymbolicList([values[place] for place in places])
     terms = [index_term(each) for each in values]
     for end in range(len(terms) - 1, 0, -1):  # a sorting network

@@ -8,40 +8,88 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import Any
 
 from model_check.proof.symbolic import primitives
+from model_check.proof.symbolic.python_iterators import called
+
+_NOTHING: Any = object()
 
 
-class SubsetView(Collection[Any]):
+class _View(Collection[Any]):
+    """A view of a dict. It lacks the operators of sets, which real keys and items have."""
+
+    def __init__(self, mapping: Any, part: str) -> None:
+        """``part`` is ``keys``, ``values`` or ``items``."""
+        self._mapping = mapping
+        self._part = part
+
+    @property  # type: ignore[misc]
+    def __class__(self) -> type:
+        return type(getattr({}, self._part)())
+
+    def __len__(self) -> int:
+        return len(self._mapping)
+
+    def __contains__(self, value: object) -> bool:
+        if self._part == "items":
+            primitives.refuse_view()
+        return value in (self._mapping if self._part == "keys" else [*self])
+
+    def __iter__(self) -> Iterator[Any]:
+        return self._elements(len(self._mapping))
+
+    def _elements(self, size: int) -> Iterator[Any]:
+        self._require_size(size)
+        for key in self._keys():
+            if self._part == "keys":
+                yield key
+            else:
+                yield (key, self._mapping[key]) if self._part == "items" else self._mapping[key]
+            self._require_size(size)
+
+    def _require_size(self, size: int) -> None:
+        if len(self._mapping) != size:
+            raise RuntimeError("dictionary changed size during iteration")
+
+    def _keys(self) -> Iterable[Any]:
+        raise NotImplementedError
+
+    def _refuse(self, *_: object) -> Any:
+        primitives.refuse_view()
+
+    __eq__ = __hash__ = __repr__ = _refuse
+
+
+class SubsetView(_View):
     """The values or the items of a dict by server, whose order is not known.
 
     Each iteration takes any key that is left. Its paths can be merged, whereas deciding the whole
     order at once would take a path for each permutation of each subset.
     """
 
-    def __init__(self, subset: Any, *, has_keys: bool) -> None:
-        self.subset = subset
-        self.has_keys = has_keys
-
-    def __len__(self) -> int:
-        return len(self.subset)
-
-    def __contains__(self, value: object) -> bool:
-        return any(each == value for each in self)
-
-    def __iter__(self) -> Iterator[Any]:
-        size = len(self.subset)
-        for key in self._keys():
-            yield (key, self.subset[key]) if self.has_keys else self.subset[key]
-            if len(self.subset) != size:
-                raise RuntimeError("dictionary changed size during iteration")
-
     def _keys(self) -> Iterator[Any]:
-        left = primitives.keys_left(self.subset)
+        left = primitives.keys_left(self._mapping)
         if left is None:
-            yield from self.subset
+            yield from self._mapping
             return
+        before = left.copy()
         for _ in range(primitives.most_keys(left)):
             if left:
                 yield primitives.take_any(left)
+                primitives.require_same_keys(self._mapping, before)
+
+
+class _IndexedView(_View):
+    """A view of an `IndexedDict`."""
+
+    def _keys(self) -> Any:
+        return self._mapping._indexes()
+
+    def __reversed__(self) -> Iterator[Any]:
+        return iter(_ReversedView(self._mapping, self._part))
+
+
+class _ReversedView(_View):
+    def _keys(self) -> Any:
+        return reversed(self._mapping._indexes())
 
 
 class IndexedDict(Mapping[int, Any]):
@@ -86,7 +134,7 @@ class IndexedDict(Mapping[int, Any]):
     def __setitem__(self, key: int, value: Any) -> None:
         if key in self:
             self._whole()[key - self.first] = value
-        elif key == self.first + len(self.rows):
+        elif primitives.are_integers(key) and key == self.first + len(self.rows):
             self._whole().append(value)
         else:
             primitives.refuse_indexed_dict()
@@ -105,31 +153,39 @@ class IndexedDict(Mapping[int, Any]):
             self.gap_end = position + 1
 
     def __iter__(self) -> Iterator[int]:
-        return (key for key, _ in self.items())
+        return iter(_IndexedView(self, "keys"))
 
-    def __eq__(self, other: object) -> bool:
-        return primitives.refuse_indexed_dict()
+    def __reversed__(self) -> Iterator[int]:
+        return iter(_ReversedView(self, "keys"))
+
+    def _refuse(self, *_: object) -> Any:
+        primitives.refuse_indexed_dict()
+
+    __eq__ = __repr__ = _refuse
+
+    def _indexes(self) -> range:
+        return range(self.first, self.first + len(self._whole()))
 
     def items(self) -> Any:
         """The pairs of a key and its value."""
-        return [*enumerate(self._whole(), self.first)]
+        return _IndexedView(self, "items")
 
     def keys(self) -> Any:
         """The keys."""
-        return range(self.first, self.first + len(self._whole()))
+        return _IndexedView(self, "keys")
 
     def values(self) -> Any:
         """The values."""
-        return [*self._whole()]
+        return _IndexedView(self, "values")
 
-    def get(self, key: int, default: Any = None) -> Any:
+    def get(self, key: int, default: Any = None, /) -> Any:
         """The value of a key, if it has one."""
         return default if key not in self else self.rows[key - self.first]
 
-    def pop(self, key: int, *default: Any) -> Any:
+    def pop(self, key: int, default: Any = _NOTHING, /) -> Any:
         """Delete a key, and return its value."""
-        if default and key not in self:
-            return default[0]
+        if default is not _NOTHING and key not in self:
+            return default
         value = self[key]
         del self[key]
         return value
@@ -143,8 +199,8 @@ class IndexedDict(Mapping[int, Any]):
         return IndexedDict(self.first, [*self._whole()])
 
     def __getattr__(self, name: str) -> Any:
-        getattr({}, name)
-        return primitives.refuse_indexed_dict()
+        called(getattr, {}, name)
+        return self._refuse()
 
 
 class ListedSet(Collection[Any]):
@@ -193,7 +249,7 @@ class ListedSet(Collection[Any]):
     __and__ = __rand__ = __sub__ = __rsub__ = __xor__ = __rxor__ = _refuse
 
     def __getattr__(self, name: str) -> Any:
-        getattr(self.kind, name)
+        called(getattr, self.kind, name)
         return self._refuse()
 
 

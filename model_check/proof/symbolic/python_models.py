@@ -2,11 +2,13 @@
 
 This module is rewritten as the user's code is. So these loops are summarised like any other, and a
 ``key`` or a generator that they get runs symbolically. `library` says which function each stands
-for. It finds the classes of `python_objects` and `python_containers` here too.
+for. It finds the names of the other modules `python_*` here too.
 """
 
 import functools
-from collections.abc import Callable, Iterable, Iterator
+import operator
+import statistics
+from collections.abc import Callable, Iterable
 from typing import Any
 
 from model_check.proof.symbolic import primitives
@@ -16,16 +18,62 @@ from model_check.proof.symbolic.python_containers import (
     SubsetView,
     members_of,
 )
-from model_check.proof.symbolic.python_objects import Count, Event, Lock, Queue, Random, Suppress
+from model_check.proof.symbolic.python_iterators import (
+    backwards,
+    backwards_by_index,
+    called,
+    chained,
+    dropped_while,
+    enumerated,
+    filtered,
+    flattened,
+    generated,
+    mapped,
+    pairwise,
+    sliced,
+    taken_while,
+    zipped,
+)
+from model_check.proof.symbolic.python_objects import (
+    Count,
+    Event,
+    Lock,
+    LoggerAdapter,
+    Queue,
+    Random,
+    RLock,
+    SimpleQueue,
+    Suppress,
+)
 
-__all__ = ["Count", "Event", "IndexedDict", "Lock", "Queue", "Random", "SubsetView", "Suppress"]
+__all__ = [
+    "Count",
+    "Event",
+    "IndexedDict",
+    "Lock",
+    "LoggerAdapter",
+    "Queue",
+    "RLock",
+    "Random",
+    "SimpleQueue",
+    "SubsetView",
+    "Suppress",
+    "backwards",
+    "backwards_by_index",
+    "called",
+    "chained",
+    "dropped_while",
+    "enumerated",
+    "filtered",
+    "flattened",
+    "generated",
+    "mapped",
+    "sliced",
+    "taken_while",
+    "zipped",
+]
 
 _NOTHING: Any = object()
-
-
-def called(function: Any, /, *arguments: Any, **keywords: Any) -> Any:
-    """Call a function as rewritten code does."""
-    return function(*arguments, **keywords)
 
 
 def remainder(left: Any, right: Any) -> Any:
@@ -59,13 +107,6 @@ def to_list(values: Iterable[Any]) -> Any:
     return result
 
 
-def _read_ahead(values: Iterable[Any]) -> Any:
-    """`list`, for a model of a function that may leave some elements in an iterator."""
-    elements = to_list(values)
-    primitives.refuse_further_use(values)
-    return elements
-
-
 def to_set(values: Iterable[Any], kind: type = set) -> Any:
     """`set` and `frozenset`."""
     elements = to_list(members_of(values))
@@ -73,41 +114,67 @@ def to_set(values: Iterable[Any], kind: type = set) -> Any:
     return ListedSet(elements, kind) if members is None else members
 
 
+def add_all(target: set[Any], values: Iterable[Any]) -> None:
+    """`set.update`."""
+    for value in values:
+        target.add(value)
+
+
+def set_items(target: dict[Any, Any], pairs: Iterable[Any]) -> None:
+    """`dict.update` with pairs."""
+    for key, value in pairs:
+        target[key] = value  # noqa: PERF403 - `update` calls this function
+
+
 def to_dict(pairs: Iterable[Any]) -> Any:
     """`dict` of pairs."""
-    result = {}
-    for key, value in pairs:
-        result[key] = value  # noqa: PERF403 - a comprehension calls this function
+    result: dict[Any, Any] = {}
+    set_items(result, pairs)
     return result
 
 
 # --- searching -----------------------------------------------------------------------------------
 
 
+def _is_equal(element: Any, wanted: Any) -> Any:
+    """How a container compares. Unlike ``==``, it finds an object that does not equal itself."""
+    if primitives.has_own_equality(element) and element is wanted:
+        return True
+    return primitives.is_same_object(element, wanted) or element == wanted
+
+
 def has_element(values: Iterable[Any], wanted: Any) -> bool:
     """The operator ``in``."""
-    return any_of(value == wanted for value in values)
+    return any_of(_is_equal(value, wanted) for value in values)
 
 
 def have_equal_elements(first: Any, second: Any) -> bool:
     """The operator ``==`` on lists."""
-    return len(first) == len(second) and all_of(first[it] == second[it] for it in range(len(first)))
+    positions = range(len(first))
+    return len(first) == len(second) and all_of(_is_equal(first[i], second[i]) for i in positions)
 
 
-def position_in(values: Any, wanted: Any, start: int = 0, stop: Any = None) -> int:
+def position_in(values: Any, wanted: Any, start: Any = 0, stop: Any = _NOTHING) -> int:
     """`list.index`."""
-    for position in range(max(start + len(values), 0) if start < 0 else start, len(values[:stop])):
-        if values[position] == wanted:
+    end = len(values) if stop is _NOTHING else _within(values, stop)
+    for position in range(_within(values, start), end):
+        if _is_equal(values[position], wanted):
             return position
     raise ValueError("the value is not in the list")
 
 
+def _within(values: Any, bound: Any) -> int:
+    """The position that a bound of a slice names."""
+    index: int = primitives.integer(bound)
+    return max(index + len(values), 0) if index < 0 else min(index, len(values))
+
+
 def count_in(values: Iterable[Any], wanted: Any) -> Any:
     """`list.count`."""
-    return total(1 for value in values if value == wanted)
+    return total(1 for value in values if _is_equal(value, wanted))
 
 
-def any_of(values: Iterable[Any]) -> bool:
+def any_of(values: Iterable[Any], /) -> bool:
     """`any`."""
     for value in values:  # noqa: SIM110 - `any` calls this function
         if value:
@@ -115,9 +182,12 @@ def any_of(values: Iterable[Any]) -> bool:
     return False
 
 
-def all_of(values: Iterable[Any]) -> bool:
+def all_of(values: Iterable[Any], /) -> bool:
     """`all`."""
-    return not any_of(not value for value in values)
+    for value in values:  # noqa: SIM110 - `all` calls this function
+        if not value:
+            return False
+    return True
 
 
 def next_of(values: Iterable[Any], default: Any = _NOTHING) -> Any:
@@ -131,38 +201,59 @@ def next_of(values: Iterable[Any], default: Any = _NOTHING) -> Any:
 
 def total(values: Iterable[Any], /, start: Any = 0) -> Any:
     """`sum`."""
+    if isinstance(start, str | bytes):
+        raise TypeError("sum() cannot add strings")
     for value in values:
-        start = start + value
+        if primitives.is_of_class(start, float) and primitives.is_known(value):
+            primitives.refuse_sum_of_floats()
+        start = called(operator.add, start, value)
     return start
 
 
-def reduced(function: Callable[..., Any], values: Iterable[Any], result: Any = _NOTHING) -> Any:
+def reduced(function: Callable[..., Any], values: Iterable[Any], /, initial: Any = _NOTHING) -> Any:
     """`functools.reduce`."""
+    result = initial
     for value in values:
-        result = value if result is _NOTHING else function(result, value)
+        result = value if result is _NOTHING else called(function, result, value)
     if result is _NOTHING:
         raise TypeError("reduce() of empty iterable with no initial value")
     return result
 
 
 def _extreme(arguments: Any, key: Any, default: Any, *, is_greatest: bool) -> Any:
+    if not arguments or (len(arguments) > 1 and default is not _NOTHING):
+        raise TypeError("expected one iterable, or several values without a default")
     values = arguments[0] if len(arguments) == 1 else arguments
-    values = members_of(values) if key is None else values
-    best = _NOTHING
-    for value in values:
-        if best is _NOTHING:
-            best = value
-        elif key is None and primitives.are_integers(best, value):
-            best = primitives.extreme(best, value, is_greatest=is_greatest)
-        elif _exceeds(*((value, best) if is_greatest else (best, value)), key):
-            best = value
+    if key is None:
+        best = _extreme_value(members_of(values), is_greatest)
+    else:
+        best = _extreme_by_key(values, key, is_greatest)
     if best is _NOTHING and default is _NOTHING:
         raise ValueError("the argument is an empty sequence")
     return default if best is _NOTHING else best
 
 
-def _exceeds(one: Any, other: Any, key: Any) -> Any:
-    return one > other if key is None else key(one) > key(other)
+def _extreme_value(values: Iterable[Any], is_greatest: bool) -> Any:
+    best = _NOTHING
+    for value in values:
+        if primitives.are_integers(best, value):
+            best = primitives.extreme(best, value, is_greatest=is_greatest)
+        elif best is _NOTHING or _surpasses(value, best, is_greatest):
+            best = value
+    return best
+
+
+def _extreme_by_key(values: Iterable[Any], key: Any, is_greatest: bool) -> Any:
+    best = best_rank = _NOTHING
+    for value in values:
+        rank = called(key, value)
+        if best is _NOTHING or _surpasses(rank, best_rank, is_greatest):
+            best, best_rank = value, rank
+    return best
+
+
+def _surpasses(one: Any, other: Any, is_greatest: bool) -> Any:
+    return called(operator.gt if is_greatest else operator.lt, one, other)
 
 
 def greatest(*arguments: Any, key: Any = None, default: Any = _NOTHING) -> Any:
@@ -176,70 +267,103 @@ def least(*arguments: Any, key: Any = None, default: Any = _NOTHING) -> Any:
 
 
 def bisection(
-    values: Any, wanted: Any, lo: int = 0, hi: Any = None, *, key: Any = None, is_right: bool
+    is_right: bool, /, a: Any, x: Any, lo: int = 0, hi: Any = None, *, key: Any = None
 ) -> int:
-    """`bisect.bisect_left` and `bisect_right`. In a list that is not sorted, this is any position
-    at which a bisection may end."""
+    """`bisect.bisect_left` and `bisect_right`. A list of unknown length must be in order."""
 
-    def is_before(position: int) -> Any:
-        value = values[position] if key is None else key(values[position])
-        return not wanted < value if is_right else value < wanted
+    def is_after(position: int) -> bool:
+        value = called(primitives.item, a, position)
+        rank = value if key is None else called(key, value)
+        return bool(called(operator.lt, x, rank)) if is_right else not called(operator.lt, rank, x)
 
-    high = len(values) if hi is None else hi
-    if primitives.is_known(lo, high):
-        while lo < high:
-            middle = (lo + high) // 2
-            lo, high = (middle + 1, high) if is_before(middle) else (lo, middle)
-    if lo >= high:
-        return lo
-    found: int = primitives.any_integer(lo, high)
-    primitives.require(
-        (found == lo or is_before(found - 1)) and (found == high or not is_before(found))
-    )
-    return found
+    def first_after() -> int:
+        found: int = next_of((each for each in range(low, high) if is_after(each)), max(low, high))
+        if not all_of(is_after(each) for each in range(found, high)):
+            primitives.refuse_sorting()
+        return found
+
+    low = primitives.integer(lo)
+    high = len(a) if hi is None else primitives.integer(hi)
+    if high < 0:
+        primitives.refuse_arguments("bisect")
+    if low < 0:
+        raise ValueError("lo must be non-negative")
+    if primitives.is_known(low, high):
+        return primitives.bisected(is_after, low, high)
+    return primitives.purely(first_after)
 
 
 # --- sorting -------------------------------------------------------------------------------------
 
 
 def sorted_list(values: Iterable[Any], /, *, key: Any = None, reverse: bool = False) -> Any:
-    """`sorted`."""
+    """`sorted`. A list of unknown length must be in order already."""
     if key is None and not reverse and (members := primitives.sorted_subset(values)) is not None:
         return members
     elements = to_list(values)
-    keys = None if key is None else [key(each) for each in elements]
+    keys = None if key is None else [called(key, each) for each in elements]
     if primitives.has_known_length(elements):
-        return primitives.in_order(elements, keys, reverse=bool(reverse))
-    if not all_of(one < other for one, other in pairwise(elements if keys is None else keys)):
+        return called(primitives.in_order, elements, keys, reverse=bool(reverse))
+    pairs = pairwise(elements if keys is None else keys)
+    if not all_of(primitives.is_plainly_ordered(*pair) and pair[0] < pair[1] for pair in pairs):
         primitives.refuse_sorting()
     return elements[::-1] if reverse else elements
 
 
-def largest(count: int, values: Iterable[Any], key: Any = None) -> Any:
-    """`heapq.nlargest`."""
-    return sorted_list(values, key=key, reverse=True)[: max(count, 0)]
+def sort(values: Any, /, *, key: Any = None, reverse: bool = False) -> None:
+    """`list.sort`. The list is empty while that runs, and may be partly sorted after an error."""
+    elements = values.copy()
+    values.clear()
+    result = primitives.without_exception(lambda: sorted_list(elements, key=key, reverse=reverse))
+    if values:
+        primitives.refuse_changed_list()
+    values.extend(result)
 
 
-def smallest(count: int, values: Iterable[Any], key: Any = None) -> Any:
-    """`heapq.nsmallest`."""
-    return sorted_list(values, key=key)[: max(count, 0)]
+def largest(n: int, iterable: Iterable[Any]) -> Any:
+    """`heapq.nlargest` of integers."""
+    return _sorted_integers(iterable)[::-1][:n] if primitives.integer(n) > 0 else _none_of(iterable)
 
 
-def median_low(values: Iterable[Any]) -> Any:
+def smallest(n: int, iterable: Iterable[Any]) -> Any:
+    """`heapq.nsmallest` of integers."""
+    return _sorted_integers(iterable)[:n] if primitives.integer(n) > 0 else _none_of(iterable)
+
+
+def _sorted_integers(values: Iterable[Any]) -> Any:
+    elements = to_list(values)
+    if not all_of(isinstance(each, int) and not isinstance(each, bool) for each in elements):
+        primitives.refuse_arguments("heapq")
+    return sorted_list(elements)
+
+
+def _none_of(values: Iterable[Any]) -> list[Any]:
+    primitives.opened(values)
+    return []
+
+
+def _sample(data: Iterable[Any]) -> Any:
+    ordered = sorted_list(data)
+    if not ordered:
+        raise statistics.StatisticsError("no median for empty data")
+    return ordered
+
+
+def median_low(data: Iterable[Any]) -> Any:
     """`statistics.median_low`."""
-    ordered = sorted_list(values)
+    ordered = _sample(data)
     return ordered[(len(ordered) - 1) // 2]
 
 
-def median_high(values: Iterable[Any]) -> Any:
+def median_high(data: Iterable[Any]) -> Any:
     """`statistics.median_high`."""
-    ordered = sorted_list(values)
+    ordered = _sample(data)
     return ordered[len(ordered) // 2]
 
 
-def median(values: Iterable[Any]) -> Any:
+def median(data: Iterable[Any]) -> Any:
     """`statistics.median`."""
-    ordered = sorted_list(values)
+    ordered = _sample(data)
     middle = len(ordered) // 2
     return ordered[middle] if len(ordered) % 2 else (ordered[middle - 1] + ordered[middle]) / 2
 
@@ -254,99 +378,6 @@ def shuffle(values: Any) -> None:
 def pick(values: Any) -> Any:
     """`random.choice`."""
     return values[primitives.any_integer(0, max(len(values) - 1, 0))]
-
-
-# --- generators ----------------------------------------------------------------------------------
-
-
-def generated(values: Iterable[Any]) -> Iterator[Any]:
-    """`iter` of a sequence of unknown length."""
-    yield from values
-
-
-def enumerated(iterable: Iterable[Any], start: int = 0) -> Iterator[Any]:
-    """`enumerate`."""
-    for value in iterable:
-        yield start, value
-        start += 1
-
-
-def zipped(*iterables: Any, strict: bool = False) -> Iterator[Any]:
-    """`zip`."""
-    if not primitives.has_known_length(iterables):
-        yield from _columns_of(iterables)
-        return
-    columns = [it if primitives.is_indexed(it) else _read_ahead(it) for it in iterables]
-    lengths = [len(each) for each in columns if not isinstance(each, Count)]
-    for position in range(min(lengths)):
-        yield tuple([each[position] for each in columns])
-        if lengths != [len(each) for each in columns if not isinstance(each, Count)]:
-            primitives.refuse_changed_list()
-    if strict and min(lengths) != max(lengths):
-        raise ValueError("the arguments of zip() have different lengths")
-
-
-def _columns_of(rows: Any) -> Iterator[Any]:
-    """``zip(*rows)`` for any number of records."""
-    width = len(rows[0]) if rows else 0
-    if not all_of(isinstance(row, list | tuple) and len(row) == width for row in rows):
-        primitives.refuse_ragged_rows()
-    for position in range(width):
-        yield tuple([row[position] for row in rows])
-
-
-def mapped(function: Callable[..., Any], *iterables: Any, strict: bool = False) -> Iterator[Any]:
-    """`map`."""
-    if len(iterables) == 1:
-        return (function(each) for each in iterables[0])
-    return (function(*each) for each in zipped(*iterables, strict=strict))
-
-
-def filtered(test: Any, values: Iterable[Any]) -> Iterator[Any]:
-    """`filter`."""
-    return (each for each in values if (each if test is None else test(each)))
-
-
-def backwards(values: Any) -> Iterator[Any]:
-    """`reversed` of a sequence."""
-    positions = range(len(values) - 1, -1, -1)
-    return (values[each] for each in taken_while(lambda it: it < len(values), positions))
-
-
-def chained(*iterables: Iterable[Any]) -> Iterator[Any]:
-    """`itertools.chain`."""
-    return flattened(iterables)
-
-
-def flattened(iterables: Iterable[Iterable[Any]]) -> Iterator[Any]:
-    """`itertools.chain.from_iterable`."""
-    return (value for iterable in iterables for value in iterable)
-
-
-def taken_while(test: Callable[[Any], Any], values: Iterable[Any]) -> Iterator[Any]:
-    """`itertools.takewhile`."""
-    for value in values:
-        if not test(value):
-            return
-        yield value
-
-
-def dropped_while(test: Callable[[Any], Any], values: Iterable[Any]) -> Iterator[Any]:
-    """`itertools.dropwhile`, of values that have no effects."""
-    elements = _read_ahead(values)
-    start = next_of((it for it in range(len(elements)) if not test(elements[it])), len(elements))
-    return generated(elements[start:])
-
-
-def sliced(values: Iterable[Any], *bounds: Any) -> Iterator[Any]:
-    """`itertools.islice`, of values that have no effects."""
-    return generated(_read_ahead(values)[slice(*bounds)])
-
-
-def pairwise(values: Iterable[Any]) -> Iterator[Any]:
-    """`itertools.pairwise`."""
-    elements = _read_ahead(values)
-    return zipped(elements, elements[1:])
 
 
 # --- JSON ----------------------------------------------------------------------------------------

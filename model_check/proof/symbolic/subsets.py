@@ -140,7 +140,7 @@ class SymbolicSubset(SubsetStore, made_as="subset"):
         if name in MUTATING_METHODS:
             RUN.require_writable(self)
         if self.real is None and name in ("values", "items") and not (arguments or keywords):
-            return RUN.models.SubsetView(self, has_keys=name == "items")
+            return RUN.models.SubsetView(self, name)
         if self.real is None and name == "setdefault" and len(arguments) == 2:
             if arguments[0] not in self:
                 self[arguments[0]] = arguments[1]

@@ -129,7 +129,7 @@ def position_and_removal(log: Log) -> object:
 
 
 def bisection(a: int, log: Log) -> object:
-    return bisect.bisect_left(log, a, key=lambda it: it.term)
+    return bisect.bisect_left(range(len(log)), a, key=lambda it: 2 * it)
 
 
 def new_element_stays_mutable(a: int, drafts: list[Draft]) -> None:

@@ -1,5 +1,6 @@
 """Functions that the engine cannot follow. A comment marks the line that each refusal must name."""
 
+import bisect
 import contextlib
 import ctypes
 import functools
@@ -319,6 +320,10 @@ def change_of_a_set_of_terms(a: int, b: int) -> None:
 
 def columns_of_different_rows(log: Log) -> object:
     return [*zip(*[[each.term] * (each.term > 1) for each in log], strict=False)]  # refused
+
+
+def bisection_of_a_list_that_may_be_out_of_order(a: int, log: Log) -> object:
+    return bisect.bisect_left(log, a, key=lambda it: it.term)  # refused
 
 
 def _failure_of_the_prover(a: int) -> object:

@@ -1,0 +1,147 @@
+"""Models `logging`, for loggers that run none of the user's code and keep no record.
+
+The proof is for the levels that the loggers have when the servers have started. A call below that
+level does nothing. Any other call shows its arguments, and that must not change them.
+"""
+
+import io
+import logging
+import logging.handlers
+import sys
+from collections import defaultdict
+from collections.abc import Callable
+from contextlib import suppress
+from functools import partial
+from typing import Any
+
+from model_check.proof.symbolic import texts
+from model_check.proof.symbolic.errors import real_call, require_genuine
+from model_check.proof.symbolic.execution import RUN, ArbitraryError
+from model_check.proof.symbolic.heap import is_constant
+from model_check.proof.symbolic.scalars import decided
+
+LEVELS = {
+    "debug": logging.DEBUG,
+    "info": logging.INFO,
+    "warning": logging.WARNING,
+    "error": logging.ERROR,
+    "critical": logging.CRITICAL,
+}
+"""By the name of a logger's method, its level."""
+_HANDLERS = (
+    *(logging.StreamHandler, logging.FileHandler, logging.NullHandler, type(logging.lastResort)),
+    *(logging.handlers.RotatingFileHandler, logging.handlers.TimedRotatingFileHandler),
+)
+_CONVERSIONS = ("__int__", "__index__", "__float__")
+"""The methods that a format such as ``%d`` calls."""
+
+
+def _log(
+    logger: logging.Logger,
+    level: Any,
+    msg: object,
+    *arguments: object,
+    exc_info: object = None,
+    extra: Any = None,
+    stack_info: bool = False,
+    stacklevel: int = 1,
+) -> None:
+    if not _is_enabled(logger, level):
+        return
+    _require_plain(logger)
+    if type(stacklevel) is not int or not (extra is None or type(extra) is dict):
+        RUN.refuse("these options of a logger", "Give `extra` as a dict.")
+    # It raises KeyError for a key such as "name", which a record has already.
+    real_call(logger.makeRecord, "", 0, "", 0, "", (), None, extra=dict.fromkeys(extra or ()))
+    errors = (sys.exception(), exc_info) if exc_info else ()
+    for value in (msg, *arguments, *errors, *(extra or {}).values()):
+        show_silently(value)
+
+
+def show_silently(value: object) -> None:
+    """Make a text of a value, and go on after an exception, as a handler does."""
+    methods = (getattr(type(value), name, None) for name in _CONVERSIONS)
+    files = {getattr(getattr(each, "__code__", None), "co_filename", None) for each in methods}
+    if type(value) is defaultdict or not files.isdisjoint(RUN.files):
+        RUN.refuse(f"logging a {type(value).__name__}, which may run code", "Log its `repr`.")
+    with suppress(ArbitraryError):
+        try:
+            texts.show(value)
+        except Exception as error:
+            require_genuine(error)
+
+
+def _is_enabled(logger: logging.Logger, level: Any) -> bool:
+    if type(logger) not in (logging.Logger, logging.RootLogger):
+        _refuse_configuration(logger)
+    level = decided(level)
+    if not isinstance(level, int):
+        RUN.refuse("a level of logging that is no integer", "Use one such as `logging.INFO`.")
+    return logger.isEnabledFor(level)
+
+
+def _require_plain(logger: logging.Logger) -> None:
+    """Refuse a logger whose records could reach the user's code, or be read again."""
+    parts: list[object] = [*logger.filters]
+    if logging.getLogRecordFactory() is not logging.LogRecord:
+        parts.append(logging.getLogRecordFactory())
+    current: logging.Logger | None = logger
+    while current:
+        for handler in current.handlers:
+            parts += [
+                handler,
+                *handler.filters,
+                handler.formatter,
+                getattr(handler, "stream", None),
+            ]
+        current = current.parent if current.propagate else None
+    plain = (*_HANDLERS, logging.Formatter, logging.Filter, io.TextIOWrapper, type(None))
+    for part in parts:
+        if type(part) not in plain:
+            _refuse_configuration(part)
+
+
+def _refuse_configuration(part: object) -> None:
+    RUN.refuse(
+        f"logging through a {type(part).__qualname__}, which could change what a server reads",
+        "Let the adapter call `logging.disable()`, or use only the classes of `logging`.",
+    )
+
+
+def _configure(function: Callable[..., Any], /, *arguments: Any, **keywords: Any) -> None:
+    """Change the loggers, which all servers share. A step could read that."""
+    given = *arguments, *keywords.values()
+    if not (RUN.is_starting and all(is_constant(it) or id(it) in RUN.shared for it in given)):
+        RUN.refuse(f"this call of `{function.__name__}`", "Configure logging in the adapter.")
+    with RUN.plainly():
+        real_call(function, *arguments, **keywords)
+
+
+def _shared(function: Callable[..., logging.Logger], /, *arguments: Any) -> logging.Logger:
+    """Get a logger by its name. Even a new one belongs to no server."""
+    given = decided(arguments)
+    if not all(type(each) in (str, type(None)) or id(each) in RUN.shared for each in given):
+        RUN.refuse("this name of a logger", "Give it a string.")
+    with RUN.plainly():
+        logger = real_call(function, *given)
+    if id(logger) not in RUN.shared:
+        RUN.share([logger])
+    return logger
+
+
+def logger_models() -> dict[Any, Callable[..., Any]]:
+    """By each function of `logging` and each method of a logger, its replacement."""
+    methods = {name: partial(_at_level, level) for name, level in LEVELS.items()}
+    methods |= {"log": partial(_log), "exception": partial(_at_level, logging.ERROR, exc_info=True)}
+    return {
+        **{getattr(logging.Logger, name): model for name, model in methods.items()},
+        **{getattr(logging, name): partial(model, logging.root) for name, model in methods.items()},
+        **{it: partial(_shared, it) for it in (logging.getLogger, logging.Logger.getChild)},
+        **{it: partial(_configure, it) for it in (logging.basicConfig, logging.Logger.setLevel)},
+        logging.Logger.isEnabledFor: _is_enabled,
+        logging.LoggerAdapter: RUN.models.LoggerAdapter,
+    }
+
+
+def _at_level(level: int, logger: logging.Logger, /, *arguments: Any, **keywords: Any) -> None:
+    _log(logger, level, *arguments, **keywords)

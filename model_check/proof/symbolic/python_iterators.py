@@ -1,0 +1,195 @@
+"""The iterators of Python's library, written as generators in plain Python.
+
+This module is rewritten, as `python_models` is. Each model is as lazy as its original: it calls
+`iter` on its arguments at once (`primitives.opened`), and takes an element only when it needs one.
+"""
+
+from collections import deque
+from collections.abc import Callable, Iterable, Iterator
+from typing import Any
+
+from model_check.proof.symbolic import primitives
+from model_check.proof.symbolic.primitives import opened, refuse_arguments
+
+_END: Any = object()
+
+
+def called(function: Any, /, *arguments: Any, **keywords: Any) -> Any:
+    """Call a function as the user's code does. The exceptions of this call count as Python's."""
+    return function(*arguments, **keywords)
+
+
+def generated(values: Iterable[Any]) -> Iterator[Any]:
+    """`iter` of a sequence of unknown length."""
+    yield from values
+
+
+def enumerated(iterable: Iterable[Any], start: int = 0) -> Iterator[Any]:
+    """`enumerate`."""
+    return _numbered(called(primitives.integer, start), called(opened, iterable))
+
+
+def _numbered(position: int, values: Iterable[Any]) -> Iterator[Any]:
+    for value in values:
+        yield position, value
+        position += 1
+
+
+def zipped(*iterables: Any, strict: bool = False) -> Iterator[Any]:
+    """`zip`."""
+    if not primitives.has_known_length(iterables):
+        return _columns_of(iterables)
+    if not iterables:
+        return generated(())
+    first = called(opened, iterables[0])
+    others = [it if primitives.is_indexed(it) else iter(it) for it in iterables[1:]]
+    return _rows_of(first, others, bool(strict))
+
+
+def _rows_of(first: Iterable[Any], others: list[Any], is_strict: bool) -> Iterator[Any]:
+    position = 0
+    for value in first:
+        row: tuple[Any, ...] = (value,)
+        for other in others:
+            element = _element_at(other, position)
+            if element is _END and is_strict:
+                raise ValueError("an argument of zip() is shorter than the first")
+            if element is _END:
+                return
+            row += (element,)
+        yield row
+        position += 1
+    if is_strict and any(_element_at(other, position) is not _END for other in others):
+        raise ValueError("an argument of zip() is longer than the first")
+
+
+def _element_at(values: Any, position: int) -> Any:
+    if not primitives.is_indexed(values):
+        return called(next, values, _END)
+    return values[position] if position < len(values) else _END
+
+
+def _columns_of(rows: Any) -> Iterator[Any]:
+    """``zip(*rows)`` for any number of records."""
+    width = len(rows[0]) if rows else 0
+    if not all(primitives.is_indexed(row) and len(row) == width for row in rows):
+        primitives.refuse_ragged_rows()
+    for position in range(width):
+        yield tuple([row[position] for row in rows])
+
+
+def mapped(
+    function: Callable[..., Any], first: Iterable[Any], /, *others: Any, strict: bool = False
+) -> Iterator[Any]:
+    """`map`."""
+    if not others:
+        return (called(function, each) for each in called(opened, first))
+    return (called(function, *each) for each in zipped(first, *others, strict=strict))
+
+
+def filtered(test: Any, values: Iterable[Any], /) -> Iterator[Any]:
+    """`filter`."""
+    return (it for it in called(opened, values) if (it if test is None else called(test, it)))
+
+
+def backwards(values: Any) -> Iterator[Any]:
+    """`reversed` of a stand-in for a sequence."""
+    return _down_from(len(values), values)
+
+
+def _down_from(length: int, values: Any) -> Iterator[Any]:
+    for position in range(length - 1, -1, -1):
+        if isinstance(values, deque) and len(values) != length:
+            primitives.refuse_arguments("reversed")
+        if position >= len(values):
+            return
+        yield values[position]
+
+
+def backwards_by_index(values: Any) -> Iterator[Any]:
+    """`reversed` of an object that has only ``__len__`` and ``__getitem__``."""
+    return _items_down_from(len(values), values)
+
+
+def _items_down_from(length: int, values: Any) -> Iterator[Any]:
+    for position in range(length - 1, -1, -1):
+        try:
+            value = called(values.__getitem__, position)
+        except IndexError, StopIteration:
+            return
+        yield value
+
+
+def chained(*iterables: Iterable[Any]) -> Iterator[Any]:
+    """`itertools.chain`."""
+    return flattened(iterables)
+
+
+def flattened(iterables: Iterable[Iterable[Any]], /) -> Iterator[Any]:
+    """`itertools.chain.from_iterable`."""
+    return (value for iterable in iterables for value in iterable)
+
+
+def taken_while(test: Callable[[Any], Any], values: Iterable[Any], /) -> Iterator[Any]:
+    """`itertools.takewhile`."""
+    return _taken_while(test, called(opened, values))
+
+
+def _taken_while(test: Callable[[Any], Any], values: Iterable[Any]) -> Iterator[Any]:
+    for value in values:
+        if not called(test, value):
+            return
+        yield value
+
+
+def dropped_while(test: Callable[[Any], Any], values: Iterable[Any], /) -> Iterator[Any]:
+    """`itertools.dropwhile`."""
+    return _dropped_while(test, called(opened, values))
+
+
+def _dropped_while(test: Callable[[Any], Any], values: Iterable[Any]) -> Iterator[Any]:
+    is_dropping = True
+    for value in values:
+        if not (is_dropping and called(test, value)):
+            is_dropping = False
+            yield value
+
+
+def sliced(values: Iterable[Any], first: Any, /, *others: Any) -> Iterator[Any]:
+    """`itertools.islice`, without a step."""
+    start, stop, *step = (first, *others) if others else (0, first)
+    if step not in ([], [None], [1]):
+        refuse_arguments("islice")
+    start = 0 if start is None else start
+    for bound in (start, 0 if stop is None else stop):
+        if not isinstance(bound, int):
+            refuse_arguments("islice")
+        if bound < 0:
+            raise ValueError("the indices of islice() must not be negative")
+    return _sliced(called(opened, values), start, None if stop is None else max(start, stop))
+
+
+def _sliced(values: Iterable[Any], start: int, stop: int | None) -> Iterator[Any]:
+    if stop == 0:
+        return
+    for position, value in _numbered(0, values):
+        if position >= start:
+            yield value
+        if position + 1 == stop:
+            return
+
+
+def pairwise(values: Iterable[Any], /) -> Iterator[Any]:
+    """`itertools.pairwise`."""
+    return _pairs_of(called(opened, values))
+
+
+def _pairs_of(values: Any) -> Iterator[Any]:
+    if not primitives.has_known_length(values):  # so it cannot change within the loop
+        yield from zipped(values, values[1:])
+        return
+    previous = _END
+    for value in values:
+        if previous is not _END:
+            yield previous, value
+        previous = value
