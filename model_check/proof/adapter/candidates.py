@@ -43,6 +43,8 @@ class Candidate(NamedTuple):
     """A field of a message by the names of Figure 2, and the part of the payload that it equals."""
     counts: tuple[SymFunction, Sym] | None = None
     """A column that holds the index of each entry, and that index."""
+    sorts: tuple[SymFunction, int] | None = None
+    """A column that never falls, and the position from which on that is so."""
 
     @property
     def anywhere(self) -> Sym:
@@ -178,7 +180,10 @@ def _of_table(table: Table, numbers: Sequence[Sym]) -> Iterator[Chain]:
         yield after_first(column >= 0)
         yield [Candidate((table.length > 0).implies(at(column, ZERO).equals(0)))]
         rises = at(column, POSITION - 1) <= column
-        yield each((POSITION > 0).implies(rises), (POSITION > 1).implies(rises))
+        yield [
+            Candidate((it < POSITION).implies(rises), table.length, sorts=(column.data, it))
+            for it in (0, 1)
+        ]
         for other in others:
             yield each(column <= other)
             yield after_first(other <= column)

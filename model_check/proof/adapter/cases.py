@@ -25,7 +25,13 @@ from model_check.proof.symbolic.descriptions import (
     OneOf,
     with_terms,
 )
-from model_check.proof.symbolic.execution import CHANGE_WHILE_SHOWN, RUN, ArbitraryError, Path
+from model_check.proof.symbolic.execution import (
+    CHANGE_WHILE_SHOWN,
+    RUN,
+    ArbitraryError,
+    Branch,
+    Path,
+)
 from model_check.proof.symbolic.formulas import Replacer, unknown, unknowns_in
 from model_check.proof.symbolic.heap import built, built_as_input
 
@@ -146,6 +152,8 @@ class Shown(NamedTuple):
     facts: Sym
     """The conditions of its paths, of which one holds."""
     failing: list[Path]
+    branches: tuple[Branch, ...]
+    """Its paths without an error, and those that were merged in them."""
 
     def renamed(self, prefix: str) -> Shown:
         """The same, with a prefix for the unknowns that its paths have made."""
@@ -153,7 +161,8 @@ class Shown(NamedTuple):
         if not made:
             return self
         new = Replacer({it: unknown(prefix + it.name, len(it.domains), it.is_bool) for it in made})
-        return Shown(with_view_terms(self.view, new), new(self.facts), self.failing)
+        branches = tuple(Branch(new(each.condition), each.places) for each in self.branches)
+        return Shown(with_view_terms(self.view, new), new(self.facts), self.failing, branches)
 
 
 @cache
@@ -188,4 +197,5 @@ def shown(names: ServerNames, node: int, shape: Shape, assumed: Sym) -> Shown:
     for path in good[:-1]:
         view = with_view_terms(path.value, partial(ite, conjunction(path.decisions)), view)
     facts = disjunction(conjunction(each.conditions) for each in good)
-    return Shown(view, facts, [*changes, *(each for each in paths if each.error)])
+    branches = tuple(branch for each in good for branch in each.as_branches())
+    return Shown(view, facts, [*changes, *(each for each in paths if each.error)], branches)

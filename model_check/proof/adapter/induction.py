@@ -72,7 +72,7 @@ class Induction:
     def __init__(self, subject: Subject, starts: Mapping[int, list[Path]]) -> None:
         """``starts`` has the paths of making each server, of which none has an error."""
         self.subject = subject
-        self._starts = starts
+        self.starts = starts
         self.abstraction = Abstraction(subject, {it: starts[it][0].value for it in starts})
         self.names = self.abstraction.names
         self.solver = Solver()
@@ -84,7 +84,7 @@ class Induction:
         self._possible: dict[int, Path] = {}
         """By id, the paths that were found possible. They stay so, as invariants get weaker."""
         self.shapes: dict[int, dict[Shape, None]] = {}
-        self._arrivals: dict[int, dict[Arrival, None]] = {}
+        self.arrivals: dict[int, dict[Arrival, None]] = {}
         self.transitions: list[Transition] = []
 
     def run(self) -> None:
@@ -96,7 +96,7 @@ class Induction:
         """
         while True:
             self.shapes = {node: {} for node in self.subject.nodes}
-            self._arrivals = {node: {} for node in self.subject.nodes}
+            self.arrivals = {node: {} for node in self.subject.nodes}
             try:
                 self.abstraction.begin()
                 while self._take_round():
@@ -113,15 +113,20 @@ class Induction:
         """What `AdapterServer.state` shows before the steps of a case."""
         return self.abstraction.shown(case.node, case.shape).renamed("before")
 
+    def given(self, case: Case) -> tuple[Sym, ...]:
+        """All that is known of the state and the event of a case."""
+        of_event = self._received(case, self.shown_before(case).view)[1]
+        return self.assumed(case.node, case.shape), *of_event
+
     def _progress(self) -> tuple[int, ...]:
         weakenings = sum(each.version for each in self.abstraction.invariants.values())
-        return weakenings, *map(len, self.shapes.values()), *map(len, self._arrivals.values())
+        return weakenings, *map(len, self.shapes.values()), *map(len, self.arrivals.values())
 
     def _take_round(self) -> bool:
         """Take every path once, and return whether that has changed a shape or an invariant."""
         before = self._progress()
         self.transitions = []
-        for node, paths in self._starts.items():
+        for node, paths in self.starts.items():
             for path in paths:
                 self._start(node, path)
         for node, shapes in self.shapes.items():
@@ -146,7 +151,7 @@ class Induction:
                 )
 
     def _take_shape(self, node: int, shape: Shape) -> None:
-        deliveries = [cases.delivery(node, shape, each) for each in self._arrivals[node]]
+        deliveries = [cases.delivery(node, shape, each) for each in self.arrivals[node]]
         for case in (*cases.local_cases(self.subject, node, shape), *deliveries):
             self._take_case(case)
         for path in self.abstraction.shown(node, shape).failing:
@@ -226,7 +231,7 @@ class Induction:
         for sent in result.sent:
             evidence = evidence_of_reply(before, transition.message, self._view_of(node, sent))
             for each, conditions in possible(self.abstraction.of_message(node, sent)):
-                self._arrivals[sent.destination][Arrival(node, sent.kind, each.shape)] = None
+                self.arrivals[sent.destination][Arrival(node, sent.kind, each.shape)] = None
                 invariant = self.abstraction.invariant(each.shape)
                 self._weakener.keep(invariant, each.binding | evidence, assumed, conditions)
 
@@ -260,7 +265,7 @@ class Induction:
             raise Refused(
                 f"a server with more than {MOST_SHAPES} different structures of its objects",
                 "Leave out of the server what only records its past, such as a trace of events.",
-                next(reversed(self._starts[node][0].places), None),
+                next(reversed(self.starts[node][0].places), None),
             )
         self._weakener.keep(self.abstraction.invariant(shape, node), binding, assumed, conditions)
 

@@ -10,9 +10,9 @@ from itertools import product
 from model_check.proof.adapter.candidates import Candidate, Invariant
 from model_check.proof.adapter.shapes import Binding, Generalised, Shape
 from model_check.proof.interpreter.terms import Sym, term_of
+from model_check.proof.symbolic.example import Example
 from model_check.proof.symbolic.formulas import Replacer, at, replacement, unknowns_in
 from model_check.proof.symbolic.prover import Prover
-from model_check.proof.symbolic.solver import Example
 
 ROUNDS = 2
 """The rounds of instances for a question on an invariant."""

@@ -66,8 +66,10 @@ class Subject:
     """By server, the options that it is started with."""
     events: tuple[str, ...]
     """Those of `COVERED_EVENTS` that it has."""
+    init: Mapping[str, Any]
+    """The request that starts its servers."""
     declared: Mapping[str, Any]
-    """Its reply to ``init``."""
+    """Its reply to that."""
     uncovered: tuple[str, ...]
 
     @property
@@ -168,7 +170,8 @@ def subject_of(adapter: ServedAdapter, size: int, options: Mapping[str, str]) ->
     """
     nodes = list(range(1, size + 1))
     host = adapter.library["_AdapterHost"](adapter.name, adapter.start, adapter.settings)
-    declared = host._init({"protocol_version": 1, "nodes": nodes, "options": dict(options)})
+    init = {"protocol_version": 1, "nodes": nodes, "options": dict(options)}
+    declared = host._init(init)
     server = host._servers[1]
     if any(each.__module__.startswith("raft_ref.aio") for each in type(server).__mro__):
         raise NotAnAdapterServer("its servers run on asyncio or on threads")
@@ -189,4 +192,4 @@ def subject_of(adapter: ServedAdapter, size: int, options: Mapping[str, str]) ->
     RUN.shared.clear()
     RUN.share([sys.modules, adapter.start])
     names = tuple(dict.fromkeys(filter(None, uncovered)))
-    return Subject(adapter, tuple(nodes), own, events, declared, names)
+    return Subject(adapter, tuple(nodes), own, events, init, declared, names)

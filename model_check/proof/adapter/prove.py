@@ -2,7 +2,6 @@
 
 import gc
 import time
-from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
@@ -18,7 +17,9 @@ from model_check.proof.adapter.failures import (
 from model_check.proof.adapter.goals import RULES
 from model_check.proof.adapter.induction import Induction
 from model_check.proof.adapter.loading import Subject, fixed_servers, served_adapter, subject_of
-from model_check.proof.adapter.replay import Replayed, Replayer
+from model_check.proof.adapter.proved_paths import ProvedPaths
+from model_check.proof.adapter.real_runs import RealRuns
+from model_check.proof.adapter.replay import Replayer
 from model_check.proof.adapter.result import FailedGoal, Refusal, SizeProof
 from model_check.proof.adapter.views import KIND_NUMBERS, ROLE_NAMES
 from model_check.proof.adapter.words import in_words
@@ -67,23 +68,40 @@ def _proved(subject: Subject, result: SizeProof) -> SizeProof:
     except Refused as refused:
         return replace(_with_hints(result, subject), refusals=(refusal_of(refused),))
     failures = Failures(induction)
-    replayer = Replayer(induction)
     failed = tuple(failures.failed_goals())
-    # Without a proof, it only matters whether an exception is real.
-    wanted = (each for each in induction.transitions if each.path.error or not failed)
-    replays = [(each, replayer.replay(each)) for each in wanted]
-    differing = [each.path for each, replayed in replays if replayed is Replayed.DIFFERS]
-    refusals = [*_of_differences(differing), *_of_kinds(induction, failed)]
-    return replace(
+    result = replace(
         _with_hints(result, subject),
         failed=failed,
-        refusals=tuple(refusals),
+        refusals=tuple(_of_kinds(induction, failed)),
         assumptions=tuple(_assumptions(subject)),
         suspects=failures.suspects(),
         invariants=tuple(_invariants(induction)),
         paths=len(induction.transitions),
         goals=failures.goals,
-        replayed=sum(replayed is Replayed.AGREES for _, replayed in replays),
+    )
+    return _compared(induction, result)
+
+
+def _compared(induction: Induction, result: SizeProof) -> SizeProof:
+    """The result, after the comparison of the proof with plain Python."""
+    paths = ProvedPaths(induction)
+    runs = RealRuns(paths)
+    replayer = Replayer(paths, runs.seen)
+    try:
+        if result.failed:  # then it only matters whether an exception is real
+            replayer.replay_errors()
+            return result
+        runs.run()
+        replayer.replay_all()
+    except Refused as refused:
+        return replace(result, refusals=(refusal_of(refused), *result.refusals))
+    return replace(
+        result,
+        paths=result.paths - replayer.impossible,
+        replayed=replayer.replayed,
+        real_steps=runs.steps,
+        highest_term=runs.highest_term,
+        longest_log=runs.longest_log,
     )
 
 
@@ -100,21 +118,6 @@ def _with_error(result: SizeProof, path: Path) -> SizeProof:
     lines = tuple(map(code_line, path.places))
     failed = FailedGoal(None, error_text(path.error), None, lines, traceback_of(path.error))
     return replace(result, failed=(failed,))
-
-
-def _of_differences(paths: list[Path]) -> Iterator[Refusal]:
-    """The refusal of paths that plain Python takes otherwise, at the line that most of them run."""
-    if paths:
-        error = next((each.error for each in paths if each.error), None)
-        counts = Counter(place for path in paths for place in reversed(path.places))
-        lines = [*traceback_of(error)[-1:]] if error else []
-        lines = lines or [code_line(each) for each, _ in counts.most_common(1)]
-        yield Refusal(
-            "a step that plain Python takes otherwise than the symbolic run",
-            "Some operation near this line is not followed correctly. Write it in a plainer way, "
-            "and please report it.",
-            lines[0] if lines else None,
-        )
 
 
 def _of_kinds(induction: Induction, failed: Sequence[FailedGoal]) -> Iterator[Refusal]:

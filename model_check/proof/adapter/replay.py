@@ -1,93 +1,178 @@
-"""Replays an example of each path in plain Python, on the code as it was written.
+"""Replays every path in plain Python, on the code as it was written.
 
-This is a second line of defence. If a stand-in or a model were wrong about some operation, the
-plain run would end otherwise than the symbolic one, and the proof would be refused.
+A path needs an example, unless the solver shows that it is impossible. So does each branch that was
+merged into a path. The plain run gets the example's state, message and random numbers, and must end
+as the path does. If the path has asked about a time or a text, real ones that give its answers are
+searched for. A path that is not replayed costs the proof.
 """
 
-from collections.abc import Hashable
-from enum import Enum, auto
+from collections import defaultdict
+from collections.abc import Hashable, Sequence
+from contextlib import suppress
+from functools import partial
 from typing import Any
 
+from model_check.proof.adapter.cases import Case
 from model_check.proof.adapter.examples import any_example
-from model_check.proof.adapter.induction import Induction, Transition
-from model_check.proof.adapter.steps import StepResult, outputs_of, reported
-from model_check.proof.adapter.views import ROLE_NUMBERS, ServerView
-from model_check.proof.interpreter.terms import term_of
+from model_check.proof.adapter.induction import Transition
+from model_check.proof.adapter.proved_paths import PlainStep, ProvedPaths, described_event
+from model_check.proof.adapter.real_cluster import RealCluster
+from model_check.proof.adapter.steps import outputs_of, reported
+from model_check.proof.interpreter.terms import TRUE, Sym
 from model_check.proof.symbolic.concrete import ConcreteValues
-from model_check.proof.symbolic.descriptions import text_of_code
-from model_check.proof.symbolic.execution import Refused
-from model_check.proof.symbolic.formulas import at
-from model_check.proof.symbolic.solver import Example, TooLarge
+from model_check.proof.symbolic.descriptions import Description
+from model_check.proof.symbolic.environment import given
+from model_check.proof.symbolic.example import LONGEST_RANGE, Example, TooLarge
+from model_check.proof.symbolic.execution import Branch, Path, Refused
+from model_check.proof.symbolic.matching import equations
+from model_check.proof.symbolic.solver import Search
+from model_check.proof.symbolic.variation import SeenValues, Variation
+
+MOST_ATTEMPTS = 300
+"""At the times and texts for one path."""
+_MOST_MISSES = 4
+_OF_NO_EXAMPLE = (
+    f"If it needs a list of more than {LONGEST_RANGE:,} elements, lower that limit for the proof. "
+    "If it cannot be taken, remove it, or test its condition more directly."
+)
+_OF_NO_VALUES = (
+    "It depends on a time, a text or a computed number that the proof does not follow. If no such "
+    "value can lead there, remove the test. Otherwise test the value more directly."
+)
 
 
-class Replayed(Enum):
-    """How the replay of a path has ended."""
-
-    AGREES = auto()
-    DIFFERS = auto()
-    SKIPPED = auto()
-    """No example was found, or a clock or an opaque value has led the plain run elsewhere."""
+class NotReplayed(Refused):
+    """A path may be possible, but no plain run was found that takes it."""
 
 
 class Replayer:
-    """Replays the paths of one induction."""
+    """Replays the paths of one induction. Its methods raise `Refused` if they cannot."""
 
-    def __init__(self, induction: Induction) -> None:
-        self._induction = induction
-        self._examples: dict[Hashable, Example | None] = {}
+    def __init__(self, paths: ProvedPaths, seen: SeenValues) -> None:
+        self._paths = paths
+        self._induction = paths.induction
+        self._seen = seen
+        self._examples: dict[Hashable, Search] = {}
+        self._reached: set[int] = set()
+        """The ids of the transitions that some plain run has taken."""
+        self._branches: set[Branch] = set()
+        """Those that were replayed."""
+        self.replayed = 0
+        self.impossible = 0
 
-    def replay(self, transition: Transition) -> Replayed:
-        """Run an example of a path, and compare the results."""
+    def replay_all(self) -> None:
+        """Replay each path and each branch that is possible."""
+        for node, paths in self._induction.starts.items():
+            for path in paths:
+                self._replay_start(node, path)
+        possible = [*filter(self._replay, self._induction.transitions)]
+        self.replayed = len(possible)
+        self.impossible = len(self._induction.transitions) - len(possible)
+        with_branch: dict[Branch, list[Transition]] = defaultdict(list)
+        for transition in possible:
+            for branch in self._branches_of(transition):
+                with_branch[branch].append(transition)
+        for branch, transitions in with_branch.items():
+            self._replay_branch(branch, transitions)
+
+    def _replay_branch(self, branch: Branch, transitions: Sequence[Transition]) -> None:
+        """Replay a branch on any one of its paths, unless it is impossible on all."""
+        missed: list[NotReplayed] = []
+        for transition in transitions:
+            if branch in self._branches or len(missed) == _MOST_MISSES:
+                break
+            try:
+                self._replay(transition, branch)
+            except NotReplayed as refusal:
+                missed.append(refusal)
+        if missed and branch not in self._branches:
+            raise missed[0]
+
+    def replay_errors(self) -> None:
+        """Run an example of each path that raises, and refuse a difference."""
+        for transition in self._induction.transitions:
+            if transition.path.error and (example := self._search(transition, TRUE).example):
+                self._attempt(transition, example, 0)
+
+    def _branches_of(self, transition: Transition) -> list[Branch]:
+        return [*transition.path.branches, *self._induction.shown_before(transition.case).branches]
+
+    def _search(self, transition: Transition, condition: Sym) -> Search:
         case = transition.case
-        if isinstance(transition.path.error, Refused):
-            return Replayed.SKIPPED
-        key = self._induction.assumed(case.node, case.shape), frozenset(transition.conditions)
+        assumed = self._induction.assumed(case.node, case.shape)
+        key = assumed, frozenset(transition.conditions), condition
         if key not in self._examples:
-            self._examples[key] = any_example(self._induction, transition)
-        example = self._examples[key]
-        try:
-            if example is not None and self._agrees(transition, example):
-                return Replayed.AGREES
-        except TooLarge:
-            return Replayed.SKIPPED
-        return Replayed.DIFFERS if example and transition.path.is_exact else Replayed.SKIPPED
+            self._examples[key] = any_example(self._induction, transition, condition)
+        return self._examples[key]
 
-    def _agrees(self, transition: Transition, example: Example) -> bool:
-        case = transition.case
-        server = ConcreteValues(example).make(case.shape.description)
-        arguments = [ConcreteValues(example).make(each) for each in case.arguments]
-        shown = self._induction.shown_before(case)
-        nodes = self._induction.names.by_rank(case.node)
-        try:
-            if shown.view and not _shows(server.state(), shown.view, example, nodes):
-                return False
-            outputs = reported(*outputs_of(self._induction.subject, server, case.event, *arguments))
-        except (Exception, SystemExit) as error:
-            return type(error) is type(transition.path.error)
-        result: StepResult | None = transition.path.value
-        if result is None or not ConcreteValues(example).matches(result.reported, outputs):
+    def _replay(self, transition: Transition, branch: Branch | None = None) -> bool:
+        """Replay a path, or one of its branches, and return whether it is possible."""
+        example, is_impossible = self._search(transition, branch.condition if branch else TRUE)
+        if is_impossible:
             return False
-        return ConcreteValues(example).matches(result.server, server)
+        for attempt in range(MOST_ATTEMPTS if example else 0):
+            assert example
+            if not branch and id(transition) in self._reached:
+                return True
+            if self._attempt(transition, example, attempt, branch):
+                return True
+        place = self._paths.rarest([*(branch or transition.path).places])
+        what = f"a path of {described_event(transition.case)}"
+        if example is None:
+            raise NotReplayed(f"{what} that has no example to replay", _OF_NO_EXAMPLE, place)
+        raise NotReplayed(f"{what} that no replay has taken", _OF_NO_VALUES, place)
 
+    def _attempt(
+        self, transition: Transition, example: Example, attempt: int, branch: Branch | None = None
+    ) -> bool:
+        """Run an example with some times and texts, and return whether it takes the path."""
+        case, places = transition.case, transition.path.places
+        vary = partial(Variation, attempt, example, transition.conditions, places, self._seen)
+        step = self._step(case, example, vary())
+        if attempt == 0 and self._paths.ends_alike(transition, example, step):
+            self._note_branches(transition, example)
+            return True
+        # The step has changed its server, but an equal variation makes the same one again.
+        inputs = self._paths.inputs(equations(_made(case, example, vary())).tables())
+        covering = [*self._paths.covering(case, inputs, step)]
+        if not covering and inputs.completed(self._induction.given(case)):
+            raise self._paths.difference(case, inputs, step)
+        self._reached.update(map(id, covering))
+        condition = branch.condition if branch else TRUE
+        if taken := self._paths.example_of(transition, inputs, step, condition):
+            self._note_branches(transition, taken)
+        return bool(taken)
 
-def _shows(state: dict[str, Any], view: ServerView, example: Example, nodes: list[int]) -> bool:
-    """Whether the result of ``state()`` is that of the symbolic run."""
-    value = example.value
-    positions = [term_of(each) for each in range(value(view.log.length))]
-    vote = state["voted_for"]
-    rank = nodes.index(vote) if vote in nodes else -1
-    codes = (value(at(view.log.command, each)) for each in positions)
-    return (
-        (state["current_term"], state["commit_index"]) == (value(view.term), value(view.commit))
-        and (state.get("snapshot_index", 0), state.get("snapshot_term", 0))
-        == (value(view.base), value(view.base_term))
-        and ROLE_NUMBERS[state["role"]] == value(view.role)
-        and (vote is not None) == value(view.has_voted)
-        and (vote is None or rank == value(view.vote))
-        and [it["term"] for it in state["log"]]
-        == [value(at(view.log.term, it)) for it in positions]
-        and all(
-            code < 0 or entry["command"] == text_of_code(code)
-            for entry, code in zip(state["log"], codes, strict=True)
+    def _note_branches(self, transition: Transition, example: Example) -> None:
+        for branch in self._branches_of(transition):
+            with suppress(TooLarge):  # the bounds of a loop that has not run may be anything
+                if branch not in self._branches and example.value(branch.condition):
+                    self._branches.add(branch)
+
+    def _step(self, case: Case, example: Example, variation: Variation) -> PlainStep:
+        server, *arguments = (value for _, value in _made(case, example, variation))
+
+        def take() -> Any:
+            return reported(*outputs_of(self._induction.subject, server, case.event, *arguments))
+
+        with given(variation):
+            return self._paths.plain_step(case.node, server, take)
+
+    def _replay_start(self, node: int, path: Path) -> None:
+        """Make a server as on this path of its constructor."""
+        example = self._induction.solver.example(TRUE, path.conditions) or Example()
+        for attempt in range(MOST_ATTEMPTS):
+            with given(Variation(attempt, example, path.conditions, path.places, self._seen)):
+                server = RealCluster(self._induction.subject).servers[node]
+            if self._paths.inputs().completed(path.conditions, [(path.value, server)]):
+                return
+        place = next(reversed(path.places), None)
+        raise NotReplayed(
+            "a path of the constructor that no replay has taken", _OF_NO_VALUES, place
         )
-    )
+
+
+def _made(case: Case, example: Example, variation: Variation) -> list[tuple[Description, Any]]:
+    """The server of an example and the arguments of its event, each after its description."""
+    descriptions = case.shape.description, *case.arguments
+    return [(each, ConcreteValues(example, variation).make(each)) for each in descriptions]

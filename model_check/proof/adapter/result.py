@@ -101,9 +101,15 @@ class SizeProof:
     invariants: tuple[str, ...] = ()
     """The inferred invariants, in the user's fields."""
     paths: int = 0
+    """The number of paths that were not shown to be impossible."""
     goals: int = 0
     replayed: int = 0
-    """The number of paths of which an example has given the same result in plain Python."""
+    """Of those, how many have ended alike in plain Python. A proof needs all."""
+    real_steps: int = 0
+    """The number of steps of real runs that were found on a proved path."""
+    highest_term: int = 0
+    longest_log: int = 0
+    """The largest numbers before those steps."""
     processor_seconds: float = 0
 
     @property

@@ -23,7 +23,14 @@ from model_check.proof.symbolic.descriptions import (
     merged,
     with_terms,
 )
-from model_check.proof.symbolic.execution import RUN, Interruption, Path, Place, note_traceback
+from model_check.proof.symbolic.execution import (
+    RUN,
+    Branch,
+    Interruption,
+    Path,
+    Place,
+    note_traceback,
+)
 from model_check.proof.symbolic.heap import Builder, Describer
 from model_check.proof.symbolic.objects import Contents, contents, fill, is_value_kind
 from model_check.proof.symbolic.stand_ins import ListStore, StandIn, Store, SubsetStore
@@ -48,6 +55,7 @@ class Outcome:
     """The numbers of the objects that were frozen."""
     places: dict[Place, None]
     is_exact: bool
+    branches: tuple[Branch, ...] = ()
 
     def with_terms(self, new: Callable[[Sym], Sym]) -> Outcome:
         """The outcome with another term in place of each."""
@@ -57,6 +65,7 @@ class Outcome:
             facts=new(self.facts),
             changes={number: with_terms(it, new) for number, it in self.changes.items()},
             value=with_terms(self.value, new),
+            branches=tuple(Branch(new(each.condition), each.places) for each in self.branches),
         )
 
 
@@ -188,6 +197,7 @@ class Snapshot:
     def continue_with(self, outcome: Outcome) -> Any:
         """Let the current path have the effect of an outcome, and return its value."""
         RUN.path.places.update(outcome.places)
+        RUN.path.branches += outcome.branches
         RUN.path.is_exact &= outcome.is_exact
         RUN.frozen.update((id(self.objects[it]), self.objects[it]) for it in outcome.frozen)
         value = self.install(outcome.changes, outcome.value)
@@ -230,6 +240,7 @@ class Snapshot:
             first.frozen | second.frozen,
             second.places | first.places,
             first.is_exact and second.is_exact,
+            first.branches + second.branches,
         )
 
 
@@ -267,8 +278,10 @@ def _require_no_objects(error: BaseException) -> None:
 def _outcome(path: Path) -> Outcome:
     changes, value, error, frozen = path.value or ({}, Constant(None), path.error, frozenset())
     selector, facts = conjunction(path.decisions), conjunction(path.facts)
+    error = path.error or error
+    branches = path.as_branches()
     return Outcome(
-        selector, facts, changes, value, path.error or error, frozen, path.places, path.is_exact
+        selector, facts, changes, value, error, frozen, path.places, path.is_exact, branches
     )
 
 

@@ -9,6 +9,7 @@ from collections.abc import Callable, Hashable, Iterable, Iterator
 from dataclasses import dataclass, field, replace
 from enum import Enum
 from functools import cache
+from hashlib import sha256
 from typing import Any
 
 from model_check.proof.interpreter.terms import FALSE, TRUE, ZERO, Sym, disjunction, ite, term_of
@@ -162,6 +163,16 @@ def code_of(constant: Constant) -> int:
 def text_of_code(code: int) -> str:
     """A string with this code. Different codes give different strings."""
     return str(_CONSTANTS[code].value) if code in _CONSTANTS else f"c{code}"
+
+
+def code_of_text(text: str) -> int:
+    """The inverse of `text_of_code`. Any further string gets a code that no example has."""
+    if (code := _CODES.get(Constant(text))) is not None:
+        return code
+    digits = text.removeprefix("c")
+    if digits.isdecimal() and len(digits) < 20 and text_of_code(int(digits)) == text:
+        return int(digits)
+    return 1 << 80 | int.from_bytes(sha256(ascii(text).encode()).digest()[:10])
 
 
 def is_option(value: object) -> bool:

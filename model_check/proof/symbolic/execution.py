@@ -15,7 +15,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from random import Random
 from types import FrameType
-from typing import Any, NoReturn
+from typing import Any, NamedTuple, NoReturn
 
 from model_check.proof.interpreter.terms import FALSE, TRUE, Sym, conjunction
 from model_check.proof.symbolic.formulas import unknown
@@ -59,6 +59,14 @@ class ArbitraryError(BaseException):
     """Stands for any exception that an operation on a value of unknown content may raise."""
 
 
+class Branch(NamedTuple):
+    """One of the ways through a part of a path, which were merged."""
+
+    condition: Sym
+    places: tuple[Place, ...]
+    """The statements that it runs."""
+
+
 @dataclass(slots=True)
 class Path:
     """One way through a function."""
@@ -69,6 +77,8 @@ class Path:
     """What holds of the unknowns that were made on the way."""
     places: dict[Place, None] = field(default_factory=dict)
     """The statements that it has run, in order."""
+    branches: list[Branch] = field(default_factory=list)
+    """Each needs an example of its own, if all that the path stands for is to be replayed."""
     is_exact: bool = True
     """Whether its inputs determine it. A path that has asked a clock is not exact."""
     value: Any = None
@@ -79,6 +89,12 @@ class Path:
     def conditions(self) -> list[Sym]:
         """All that holds on it."""
         return [*self.decisions, *self.facts]
+
+    def as_branches(self) -> tuple[Branch, ...]:
+        """Itself and its branches, as branches of a path into which it is merged."""
+        selector = conjunction(self.decisions)
+        inner = (Branch(selector & each.condition, each.places) for each in self.branches)
+        return *inner, *[Branch(selector, (*self.places,))] * bool(self.decisions)
 
 
 @dataclass(slots=True)
@@ -320,11 +336,11 @@ class Execution:
             self.path.facts.append(fact)
             self._conditions.append(fact)
 
-    def fresh(self, *arguments: Sym, is_bool: bool = False) -> Sym:
+    def fresh(self, *arguments: Sym, is_bool: bool = False, suffix: str = "") -> Sym:
         """A new unknown. In a loop of unknown length, each iteration has its own."""
         self.made += 1
         given = *self.counters, *arguments
-        return unknown(f"#{self.made}", len(given), is_bool)(*given)
+        return unknown(f"#{self.made}{suffix}", len(given), is_bool)(*given)
 
     # --- objects ---------------------------------------------------------------------------------
 

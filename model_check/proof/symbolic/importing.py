@@ -15,6 +15,7 @@ from importlib.machinery import SourceFileLoader
 from types import CodeType, ModuleType
 
 from model_check.proof.symbolic import hooks
+from model_check.proof.symbolic.environment import replace_sources
 from model_check.proof.symbolic.errors import monitor_exceptions
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.rewriting import rewritten_module
@@ -60,6 +61,7 @@ def rewrite_imports() -> None:
     setattr(builtins, hooks.NAME, hooks)
     sys.dont_write_bytecode = True
     monitor_exceptions()
+    replace_sources()
     _own_module("python_iterators")
     _own_module("python_objects")
     _own_module("python_containers")

@@ -26,7 +26,6 @@ import pickle
 import queue
 import random
 import re
-import secrets
 import statistics
 import sys
 import threading
@@ -34,7 +33,6 @@ import time
 import traceback
 import types
 import typing
-import uuid
 import zlib
 from collections import Counter
 from collections.abc import Callable
@@ -44,7 +42,8 @@ from typing import Any
 from model_check.proof.symbolic import encodings, methods, operations, texts
 from model_check.proof.symbolic.built_ins import built_in_models
 from model_check.proof.symbolic.encodings import BASE64, BYTES, HEX, JSON, PICKLE, REPR, Encoded
-from model_check.proof.symbolic.errors import deliberate, real_call
+from model_check.proof.symbolic.environment import environment_models
+from model_check.proof.symbolic.errors import real_call
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.heap import Encoding, built, copy_described, is_constant
 from model_check.proof.symbolic.iteration import Generated, as_generated, require_restorable
@@ -52,7 +51,7 @@ from model_check.proof.symbolic.lists import SymbolicList
 from model_check.proof.symbolic.loggers import logger_models, show_silently
 from model_check.proof.symbolic.objects import contents
 from model_check.proof.symbolic.operations import is_stand_in
-from model_check.proof.symbolic.scalars import Choice, any_integer
+from model_check.proof.symbolic.scalars import Choice
 from model_check.proof.symbolic.stand_ins import Unknown, may_raise, require_no_function
 
 _OF_MATH = "copysign exp fabs fsum gcd isclose isfinite isinf isnan isqrt log log2 pow prod sqrt"
@@ -68,7 +67,6 @@ TRANSPARENT = (
     *(operator.lt, operator.le, operator.gt, operator.ge, operator.attrgetter, operator.itemgetter),
     *(dataclasses.replace, typing.cast, typing.assert_never),
 )
-_CLOCKS = "Clocks and random numbers may have any value."
 
 
 def on_known_values(function: Callable[..., Any], *arguments: Any, **keywords: Any) -> Any:
@@ -172,24 +170,7 @@ def _base64(data: Any) -> Any:
     return Encoded(BASE64, data.description()) if is_stand_in(data) else base64.b64encode(data)
 
 
-# --- clocks and chance ---------------------------------------------------------------------------
-
-
-def _any(kind: type | None, *_: object, **__: object) -> Any:
-    RUN.assumptions[_CLOCKS] = None
-    return any_integer() if kind is int else Unknown(kind)
-
-
-def _random_between(low: Any, high: Any) -> Any:
-    RUN.assumptions[_CLOCKS] = None
-    if high < low:
-        raise deliberate(ValueError("empty range for a random number"))
-    return any_integer(low, high)
-
-
-def _random_in_range(start: Any, stop: Any = None, step: int = 1) -> Any:
-    low, high = (0, start) if stop is None else (start, stop)
-    return low + step * _random_between(0, (high - low - (1 if step > 0 else -1)) // step)
+# --- the table -----------------------------------------------------------------------------------
 
 
 def _nothing(*_: object, **__: object) -> None:
@@ -245,11 +226,6 @@ def models() -> dict[Any, Callable[..., Any]]:
         base64.b64decode: partial(_decoding, BASE64, base64.b64decode),
         bytes: _bytes,
         bytes.fromhex: partial(_decoding, HEX, bytes.fromhex),
-        random.randint: _random_between,
-        random.randrange: _random_in_range,
-        random.getrandbits: lambda bits: _random_between(0, 2**bits - 1),
-        random.choice: own.pick,
-        random.shuffle: own.shuffle,
         threading.Lock: own.Lock,
         threading.RLock: own.RLock,
         queue.Queue: own.Queue,
@@ -260,20 +236,13 @@ def models() -> dict[Any, Callable[..., Any]]:
     found |= {each: partial(on_known_values, each) for each in PURE}
     found |= {each: partial(methods.natively, each) for each in methods.IN_PYTHON}
     found |= logger_models()
-    return found | built_in_models() | _alike()
+    return found | built_in_models() | environment_models() | _alike()
 
 
 def _alike() -> dict[Any, Callable[..., Any]]:
     """The functions that share their replacement with others."""
     own = RUN.models
-    clocks = time.time, time.monotonic, time.perf_counter, time.process_time
-    draws = random.random, random.uniform, random.gauss, random.expovariate, random.triangular
     groups: list[tuple[Callable[..., Any], tuple[Any, ...]]] = [
-        (partial(_any, float), (*clocks, *draws)),
-        (partial(_any, int), (time.time_ns, time.monotonic_ns, time.perf_counter_ns, os.getpid)),
-        (partial(_any, None), (datetime.datetime.now, datetime.datetime.utcnow, uuid.uuid4)),
-        (partial(_any, str), (secrets.token_hex, time.strftime)),
-        (partial(_any, bytes), (os.urandom, secrets.token_bytes)),
         (_digest, (hashlib.md5, hashlib.sha1, hashlib.sha256, hashlib.sha512, hashlib.blake2b)),
         (_nothing, (random.seed, time.sleep, sys.stdout.flush, sys.stderr.flush)),
         (_write, (sys.stdout.write, sys.stderr.write)),

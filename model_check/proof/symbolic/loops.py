@@ -39,7 +39,7 @@ from model_check.proof.symbolic.descriptions import (
     merged_rows,
     with_terms,
 )
-from model_check.proof.symbolic.execution import RUN
+from model_check.proof.symbolic.execution import RUN, Branch
 from model_check.proof.symbolic.formulas import POSITION, Replacer, always, at, unknowns_in, within
 from model_check.proof.symbolic.loop_heads import (
     Change,
@@ -166,6 +166,7 @@ class _Phase:
             if isinstance(own, Growing):
                 contents[self._head.added(own)] = self._content(address, own, facts)
         places = {place: None for outcome, _ in self._regular for place in outcome.places}
+        branches = (*self._regular_branches(),)
 
         def completed(outcome: Outcome) -> Outcome:
             whole = replace(
@@ -176,6 +177,7 @@ class _Phase:
                 frozen=outcome.frozen.union(*(each.frozen for each, _ in self._regular)),
                 places=places | outcome.places,
                 is_exact=outcome.is_exact and all(each.is_exact for each, _ in self._regular),
+                branches=branches + outcome.branches,
             )
             # The head does not know the elements that were appended, if the body reads them again.
             is_guessed = not self._head.columns.isdisjoint(_unknowns_of(whole))
@@ -194,6 +196,12 @@ class _Phase:
         return found if self._regular else [each.with_terms(self._for(ZERO)) for each in found]
 
     # --- what the regular iterations have done ---------------------------------------------------
+
+    def _regular_branches(self) -> Iterator[Branch]:
+        """For each way through a regular iteration, that some iteration takes it."""
+        for outcome, _ in self._regular:
+            for condition, places in (Branch(TRUE, (*outcome.places,)), *outcome.branches):
+                yield Branch(~self._for_all(~(outcome.selector & condition), self._k), places)
 
     @cached_property
     def _steps(self) -> list[_Step]:

@@ -7,6 +7,7 @@ for. It finds the names of the other modules `python_*` here too.
 
 import functools
 import operator
+import random
 import statistics
 from collections.abc import Callable, Iterable
 from typing import Any
@@ -371,13 +372,15 @@ def median(data: Iterable[Any]) -> Any:
 def shuffle(values: Any) -> None:
     """`random.shuffle`."""
     for end in range(len(values) - 1, 0, -1):
-        other = primitives.any_integer(0, end)
+        other = random.randrange(end + 1)  # noqa: S311 - a model
         values[end], values[other] = values[other], values[end]
 
 
 def pick(values: Any) -> Any:
     """`random.choice`."""
-    return values[primitives.any_integer(0, max(len(values) - 1, 0))]
+    if not len(values):
+        raise IndexError("Cannot choose from an empty sequence")
+    return values[random.randrange(len(values))]  # noqa: S311 - a model
 
 
 # --- JSON ----------------------------------------------------------------------------------------

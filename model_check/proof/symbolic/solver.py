@@ -6,83 +6,28 @@ One solver serves all questions, and keeps the *assumptions* that consecutive qu
 
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
+from typing import NamedTuple
 
-from model_check.proof.interpreter.binders import limits, subterms
+from model_check.proof.interpreter.binders import subterms
 from model_check.proof.interpreter.smtlib import ScriptWriter
-from model_check.proof.interpreter.terms import FALSE, TRUE, Sym, SymFunction, term_of
+from model_check.proof.interpreter.terms import FALSE, TRUE, Sym, term_of
 from model_check.proof.solvers import Attempt, IncrementalZ3
+from model_check.proof.symbolic.example import Example, TooLarge
 from model_check.proof.symbolic.instances import instance, laws_for, parts_of
 
-LONGEST_RANGE = 1_200
-"""An example is given up if a quantifier has more values than this in it."""
-_MOST_REFINEMENTS = 12
+_MOST_REFINEMENTS = 24
+_SHORT_RANGE = 24
 _MOST_FORMULAS = 1_500
 _FEW_LAWS = 100
 _LAWS_AT_ONCE = 20
 
 
-class TooLarge(Exception):
-    """An example has a list or a loop that is too long to evaluate."""
+class Search(NamedTuple):
+    """The result of a search for an example."""
 
-
-class Example:
-    """Values for the unknowns. Those that the solver was not asked about are 0 or false."""
-
-    def __init__(self, asked: Iterable[tuple[Sym, int]]) -> None:
-        """``asked`` has applications of unknowns with their values, inner ones first."""
-        self._table: dict[tuple[SymFunction, tuple[int, ...]], int] = {}
-        self._values: dict[Sym, int] = {}
-        for term, value in asked:
-            if term.op == "apply":
-                self._table[term.data, tuple(map(self.value, term.args))] = value
-            self._values[term] = value
-        self._values.clear()  # a quantifier's truth is computed from here on, not believed
-
-    def value(self, term: Sym) -> int:
-        """The value of a closed term.
-
-        Raises:
-            TooLarge: if a quantifier in it has too many values.
-        """
-        if (known := self._values.get(term)) is None:
-            known = self._values[term] = self._computed(term)
-        return known
-
-    def _computed(self, term: Sym) -> int:
-        match term.op:
-            case "number" | "truth":
-                return int(term.data)
-            case "and":
-                return all(map(self.value, term.args))
-            case "ite":
-                return self.value(term.args[1 if self.value(term.args[0]) else 2])
-            case "exists":
-                return any(self.value(instance(term, each)) for each in self.range_of(term))
-            case _:
-                return self._of_operands(term, [self.value(each) for each in term.args])
-
-    def _of_operands(self, term: Sym, operands: list[int]) -> int:
-        match term.op:
-            case "apply":
-                return self._table.get((term.data, tuple(operands)), 0)
-            case "sum":
-                products = zip(operands, term.data[1:], strict=True)
-                return int(term.data[0] + sum(value * factor for value, factor in products))
-            case "div":
-                return int(operands[0] // term.data)
-            case "le":
-                return operands[0] <= 0
-            case _:  # "eq" compares with 0, and so does "not"
-                return operands[0] == 0
-
-    def range_of(self, quantifier: Sym) -> list[Sym]:
-        """The numbers within the bounds that a quantifier's body sets on its variable."""
-        found = limits(*quantifier.args)
-        low = max(map(self.value, found.lows), default=0)
-        high = min(map(self.value, found.highs), default=low + LONGEST_RANGE)
-        if high - low >= LONGEST_RANGE:
-            raise TooLarge
-        return [term_of(each) for each in range(low, high + 1)]
+    example: Example | None
+    is_impossible: bool = False
+    """Whether the solver has shown that there is none."""
 
 
 class Solver:
@@ -163,23 +108,25 @@ class Solver:
         return self._z3.values(self._translated(terms))
 
     def example(self, assumed: Sym, formulas: Sequence[Sym]) -> Example | None:
-        """Values that satisfy the formulas, with all their quantifiers; None if none are found.
+        """Values that satisfy the formulas, with all their quantifiers; None if none are found."""
+        return self.search(assumed, formulas).example
+
+    def search(self, assumed: Sym, formulas: Sequence[Sym]) -> Search:
+        """Search for values that satisfy the formulas, with all their quantifiers.
 
         A model satisfies only the instances that the solver was given. So each quantifier is
         evaluated in it, and the instances that it breaks are added, until it breaks none.
         """
         answer = self.check(assumed, formulas, rounds=1)
-        for _ in range(_MOST_REFINEMENTS):
-            if answer != "sat":
-                break
-            with suppress(TooLarge):
+        with suppress(TooLarge):
+            for _ in range(_MOST_REFINEMENTS):
+                if answer != "sat":
+                    break
                 example = self._last_example()
                 if all(map(example.value, (assumed, *formulas))):
-                    return example
+                    return Search(example)
                 answer = self._check_with(self._further_laws(example))
-                continue
-            break
-        return None
+        return Search(None, answer == "unsat")
 
     def rough_example(self, assumed: Sym, formulas: Sequence[Sym]) -> Example | None:
         """Values that satisfy the formulas, with some instances of their quantifiers."""
@@ -191,17 +138,26 @@ class Solver:
         return Example(zip(wanted, self.values(wanted), strict=True))
 
     def _further_laws(self, example: Example) -> list[Sym]:
-        """All instances of the quantifiers that are true in ``example``, but false in the model."""
+        """Instances of the quantifiers that are true in ``example``, but false in the model."""
         denied = sorted({it for each in self._asked for it in parts_of(each).denied}, key=_depth)
         laws = [
-            instance(quantifier, value).implies(quantifier)
+            instance(quantifier, term_of(value)).implies(quantifier)
             for quantifier, is_believed in zip(denied, self.values(denied), strict=True)
             if not is_believed and example.value(quantifier)
-            for value in example.range_of(quantifier)
+            for value in _telling_values(example, quantifier)
         ]
         if len(self._asked) + len(laws) > _MOST_FORMULAS:
             raise TooLarge
         return [*laws, *laws_for(laws, rounds=0)]
+
+
+def _telling_values(example: Example, quantifier: Sym) -> Iterable[int]:
+    """All values of a true quantifier's variable; of many, some for which its body holds."""
+    numbers = example.range_of(quantifier)
+    if len(numbers) <= _SHORT_RANGE:
+        return numbers
+    found = example.witnesses(quantifier)
+    return dict.fromkeys((found[0], found[len(found) // 2], found[-1]))
 
 
 _DEPTHS: dict[Sym, tuple[int, int]] = {}

@@ -20,11 +20,12 @@ from typing import Any
 
 from model_check.proof.interpreter.terms import Sym, conjunction, conjuncts
 from model_check.proof.symbolic.concrete import ConcreteValues
+from model_check.proof.symbolic.example import Example
 from model_check.proof.symbolic.execution import RUN, ArbitraryError, Path, Refused
 from model_check.proof.symbolic.formulas import unknowns_in
 from model_check.proof.symbolic.heap import built, copy_described, described
 from model_check.proof.symbolic.prover import Prover
-from model_check.proof.symbolic.solver import Example, Solver
+from model_check.proof.symbolic.solver import Solver
 from tests.proof.symbolic.inputs import INPUTS, Input, bindings
 
 SAMPLES = 16

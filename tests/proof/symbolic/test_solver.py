@@ -12,8 +12,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from model_check.proof.interpreter.terms import conjunction
+from model_check.proof.symbolic.example import LONGEST_RANGE
 from model_check.proof.symbolic.formulas import POSITION, always, unknown, within
-from model_check.proof.symbolic.solver import LONGEST_RANGE, Solver
+from model_check.proof.symbolic.solver import Solver
 
 pytestmark = pytest.mark.expensive
 
