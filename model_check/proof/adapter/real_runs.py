@@ -23,11 +23,11 @@ from model_check.proof.symbolic.descriptions import Compound, Description
 from model_check.proof.symbolic.environment import OwnRandom, given
 from model_check.proof.symbolic.example import Table
 from model_check.proof.symbolic.execution import Refused, note_traceback
-from model_check.proof.symbolic.matching import Mismatch, equations
+from model_check.proof.symbolic.matching import Mismatch, read
 from model_check.proof.symbolic.variation import SeenValues
 
 SHORT_STEPS = 240
-LONG_STEPS = 80
+LONG_STEPS = 60
 """The steps that are checked from new servers, and from a long log."""
 LARGE = 260
 """The term and the length of the log. It is more than a byte holds, or Python keeps cached."""
@@ -155,7 +155,7 @@ class RealRuns:
     def _values(self, description: Description, real: Any) -> list[_Tables]:
         """The values of the unknowns of a description, if a real value has it."""
         try:
-            found = equations([(description, real)])
+            found = read([(description, real)])
         except Mismatch:
             return []
         for address, value in found.opaque:

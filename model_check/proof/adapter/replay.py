@@ -24,7 +24,7 @@ from model_check.proof.symbolic.descriptions import Description
 from model_check.proof.symbolic.environment import given
 from model_check.proof.symbolic.example import LONGEST_RANGE, Example, TooLarge
 from model_check.proof.symbolic.execution import Branch, Path, Refused
-from model_check.proof.symbolic.matching import equations
+from model_check.proof.symbolic.matching import read
 from model_check.proof.symbolic.solver import Search
 from model_check.proof.symbolic.variation import SeenValues, Variation
 
@@ -133,7 +133,7 @@ class Replayer:
             self._note_branches(transition, example)
             return True
         # The step has changed its server, but an equal variation makes the same one again.
-        inputs = self._paths.inputs(equations(_made(case, example, vary())).tables())
+        inputs = self._paths.inputs(read(_made(case, example, vary())).tables())
         covering = [*self._paths.covering(case, inputs, step)]
         if not covering and inputs.completed(self._induction.given(case)):
             raise self._paths.difference(case, inputs, step)

@@ -8,7 +8,7 @@ code.
 from collections.abc import Callable, Hashable, Iterable, Iterator
 from dataclasses import dataclass, field, replace
 from enum import Enum
-from functools import cache
+from functools import cache, lru_cache
 from hashlib import sha256
 from typing import Any
 
@@ -172,6 +172,11 @@ def code_of_text(text: str) -> int:
     digits = text.removeprefix("c")
     if digits.isdecimal() and len(digits) < 20 and text_of_code(int(digits)) == text:
         return int(digits)
+    return _digest(text)
+
+
+@lru_cache(maxsize=1 << 10)
+def _digest(text: str) -> int:
     return 1 << 80 | int.from_bytes(sha256(ascii(text).encode()).digest()[:10])
 
 

@@ -43,7 +43,7 @@ from model_check.proof.symbolic import encodings, methods, operations, texts
 from model_check.proof.symbolic.built_ins import built_in_models
 from model_check.proof.symbolic.encodings import BASE64, BYTES, HEX, JSON, PICKLE, REPR, Encoded
 from model_check.proof.symbolic.environment import environment_models
-from model_check.proof.symbolic.errors import real_call
+from model_check.proof.symbolic.errors import deliberate, real_call
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.heap import Encoding, built, copy_described, is_constant
 from model_check.proof.symbolic.iteration import Generated, as_generated, require_restorable

@@ -97,7 +97,7 @@ def equations(
     pairs: Sequence[tuple[Description, Any]], example: Example | None = None
 ) -> Equations:
     """The equations under which each plain value has its description. A list of several `Rows` is
-    divided as in the ``example``; without one, only its length is compared.
+    divided as in the ``example``. Without one, only the number of all rows is compared.
 
     Raises:
         Mismatch: if no values of the unknowns would do.
@@ -106,6 +106,16 @@ def equations(
     for description, real in pairs:
         _Matcher(found, example).match(description, real, ())
     return found
+
+
+def read(pairs: Sequence[tuple[Description, Any]]) -> Equations:
+    """All equations for descriptions whose lists each have at most one `Rows`, such as shapes.
+
+    Raises:
+        Mismatch: if no values of the unknowns would do.
+    """
+    equations(pairs)  # most mismatches show before a long list is read
+    return equations(pairs, Example())
 
 
 def matches(description: Description, real: Any, example: Example) -> bool:
@@ -220,11 +230,13 @@ class _Matcher:
                 start += 1
 
     def _rows(self, rows: Rows, elements: Sequence[Any], address: Address) -> None:
+        if self._example is None:
+            return
         leaves = (each for each in within_description(rows) if isinstance(each, Integer | OneOf))
         terms = [it.term if isinstance(it, Integer) else it.code for it in leaves]
         columns: dict[Sym, dict[int, int]] = {term: {} for term in (*terms, rows.tag)}
         positions = range(len(elements))
-        tags = self._example.column(rows.tag, positions) if self._example else [0] * len(elements)
+        tags = self._example.column(rows.tag, positions)
         for position, element in enumerate(elements):
             number, found = self._element(rows.forms, tags[position], element, address)
             for term, value in (*found.scalars, *[(rows.tag, number)] * (rows.tag is not ZERO)):
@@ -236,7 +248,7 @@ class _Matcher:
         self, forms: Sequence[Description], likely: int, element: Any, address: Address
     ) -> tuple[int, Equations]:
         """The number of the form that an element has, and its equations."""
-        for number in sorted(range(len(forms)), key=likely.__ne__):
+        for number in sorted(range(len(forms)), key=likely.__ne__) if likely else range(len(forms)):
             found = Equations()
             try:
                 _Matcher(found, None, is_copy=True).match(forms[number], element, address)
