@@ -9,13 +9,16 @@ import pytest
 from jsonschema import Draft202012Validator
 
 from model_check.cli.main import run
+from model_check.conform.after_proof.runs import RunFinder
 from raft_ref.entry import HOME
 from spec import formats
 from tests.cli.test_prove_adapter import valid_report
+from tests.conform.test_proving_controls import HIDING, REBOOT
+from tests.proof.test_adapter_survey import BATCH, REFUSED, TIMEOUT
 from tests.support.answers import answer, flat, replay_in  # noqa: F401
 from tests.support.paths import PEERS
 from tests.support.projects import raft_ref, write  # noqa: F401
-from tests.support.tinyraft import BUGS, write_tinyraft
+from tests.support.tinyraft import BUGS, changed_tinyraft, write_tinyraft
 from tests.support.tutorials import first_part, shell
 
 pytestmark = pytest.mark.slow("prover")
@@ -49,6 +52,38 @@ def test_a_bug_gets_a_run_that_replays(bug, answer, tmp_path):  # noqa: F811
     assert valid_report()["schedule"]
     assert "<failure" in (tmp_path / "junit.xml").read_text()
     assert run(replay_in(printed)) == 1
+
+
+@pytest.mark.parametrize(
+    ("hiding", "bug"),
+    [
+        ("no message", {"n.vote in (None, m.src) and fresh": "fresh"}),
+        ("no restart", {REBOOT: "n.term, None, n.log)"}),
+    ],
+)
+def test_an_adapter_that_hides_a_bug_is_inconclusive(hiding, bug, answer, tmp_path):  # noqa: F811
+    changes, words = HIDING[hiding]
+    command = changed_tinyraft(tmp_path, changes | bug)
+    assert words in flat(answer(4, "prove --json=report.json --", *command))
+    assert valid_report()["controls"][0]["shortfalls"]
+
+
+def test_a_refusal_comes_before_any_search(answer, tmp_path, monkeypatch):  # noqa: F811
+    monkeypatch.delattr(RunFinder, "_outcome")
+    printed = flat(answer(4, "prove --", *changed_tinyraft(tmp_path, REFUSED["a cache"])))
+    assert ("a cache on" in printed, "raft-ref conform" in printed) == (True, True)
+
+
+def test_a_proof_names_its_inputs_and_what_the_adapter_does_not_show(answer, tmp_path):  # noqa: F811
+    changes = {
+        BATCH: "import os, random, time\nBATCH = int(os.getenv('BATCH', '16'))\n",
+        TIMEOUT: f"{TIMEOUT}    wait = time.monotonic() + random.random()\n",
+        "def applied(self):": "def unused(self):",
+        "        self.done +=": "        self.done =",
+    }
+    printed = flat(answer(0, "prove --servers=3 --", *changed_tinyraft(tmp_path, changes)))
+    assert "only for the environment variables that tinyraft.py:" in printed
+    assert "not proved that a server applies only committed entries" in printed
 
 
 def test_the_skeleton_is_proved_only_without_its_disk_errors(raft_ref, tmp_path):  # noqa: F811

@@ -20,7 +20,6 @@ from tests.support.failed_proofs import (
     ENOUGH_SECONDS,
     edit_tinyraft,
     failed_goal,
-    finder_for,
     line_in_tinyraft,
     outcome_for,
 )
@@ -144,13 +143,6 @@ def test_a_harmless_deviation_is_allowed_and_the_search_goes_on(tmp_path, monkey
     monkeypatch.setattr(runs._RunSearch, "_violating_run", briefly_after_a_deviation)
     assert outcome_for(command, SizeProof("", 3, failed=(failed_goal("VOTE-ONCE"),))) is None
     assert "VOTE-ONCE" in allowed
-
-
-@pytest.mark.expensive
-def test_the_search_beside_a_proof_ends_with_it(tmp_path):
-    with finder_for(write_tinyraft(tmp_path, "full-batch")) as finder:
-        assert finder.during_proof([3], lambda: True) is None
-        assert finder.during_proof([3], lambda: False).causes
 
 
 @pytest.mark.expensive

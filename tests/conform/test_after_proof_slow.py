@@ -44,6 +44,6 @@ def test_the_condition_that_admits_an_old_acknowledgement_is_named(tmp_path):
 
 def test_the_brief_search_passes_a_correct_raft_and_shows_an_ordinary_bug(tmp_path):
     with finder_for(write_tinyraft(tmp_path)) as finder:
-        assert finder.before_proof([3]) is None
+        assert finder.before_proof(3) is None
     with finder_for(write_tinyraft(tmp_path, "older-term")) as finder:
-        assert finder.before_proof([3]).causes[0].worst.label == "COMMIT-CURRENT-TERM"
+        assert finder.before_proof(3).causes[0].worst.label == "COMMIT-CURRENT-TERM"

@@ -9,10 +9,12 @@ from hypothesis import strategies as st
 from jsonschema import Draft202012Validator
 
 from model_check.conform.proving.answer import proof_answer
+from model_check.conform.proving.controls import SizeControls
 from model_check.conform.proving.messages import WorkerFailure
 from model_check.conform.proving.outcome import ProofOutcome
 from model_check.conform.proving.report import proof_report
 from model_check.conform.stepped import outcome_of_failure
+from model_check.findings.controls import Control, ControlResult
 from model_check.output.junit import as_junit
 from model_check.output.report import as_json
 from model_check.output.text import answer_text
@@ -44,15 +46,21 @@ HOLDS = SizeProof(
     invariants=("node.next <= len(node.log)",),
     paths=10,
     goals=100,
+    replayed=9,
+)
+CONTROLS = SizeControls(
+    servers=3,
+    reached=("election", "follower_commit"),
+    results=(ControlResult(Control.LOST_ENTRY, noticed=True),),
 )
 
 
 def outcome_of(*proofs, **fields):
     """The outcome whose ``proofs`` are for the first of the `SIZES`."""
     proofs = tuple(replace(it, servers=size) for it, size in zip(proofs, SIZES, strict=False))
-    return ProofOutcome(
-        **{"adapter": ADAPTER, "name": "mine", "sizes": SIZES} | fields, proofs=proofs
-    )
+    controls = tuple(replace(CONTROLS, servers=size) for size in SIZES)
+    usual = {"adapter": ADAPTER, "name": "mine", "sizes": SIZES, "controls": controls}
+    return ProofOutcome(**usual | fields, proofs=proofs)
 
 
 def shown(outcome):
@@ -82,6 +90,28 @@ def test_a_proof_states_its_sizes_properties_assumptions_and_limits():
     assert_shows(outcome, 0, theorem, "Leader Completeness", *assumed, "progress, timers")
     assert HOLDS.invariants[0] not in shown(outcome)[1]
     assert HOLDS.invariants[0] in verbose_text(proof_answer(outcome))
+
+
+def test_a_proof_says_what_was_replayed_reached_and_left_out():
+    proof = replace(HOLDS, unshown=("the data in snapshots",), inputs=("batch=64",))
+    work = "on 10 paths through its code, 9 of them replayed", "a commit at a follower"
+    limits = "as it is configured now", "only for batch=64", "not proved the data in snapshots"
+    assert_shows(outcome_of(proof, sizes=(3,)), 0, *work, "showed a lost entry", *limits)
+
+
+def test_a_size_is_proved_only_after_its_controls():
+    lacking = SizeControls(servers=4, shortfalls=("no leader: send.", "no restart: add one."))
+    outcome = outcome_of(HOLDS, HOLDS, sizes=(3, 4), controls=(CONTROLS, lacking))
+    assert_shows(outcome, 4, "with 4 servers, no leader: send.", "no restart: add one.")
+    assert replace(outcome, controls=(CONTROLS,)).verdict == "unknown"
+
+
+@pytest.mark.usefixtures("in_project")
+def test_many_refusals_are_all_named_on_one_screen():
+    refusals = [replace(REFUSAL, what=f"a call of f{number}") for number in range(8)]
+    outcome = outcome_of(replace(HOLDS, refusals=(*refusals, replace(refusals[0], line=CALL))))
+    assert_shows(outcome, 4, "raft.py:5, raft.py:2", *(each.what for each in refusals), "conform")
+    assert len(answer_text(proof_answer(outcome), is_capped=True).lines) < 24
 
 
 def test_fewer_sizes_are_explained():

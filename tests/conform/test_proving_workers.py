@@ -110,10 +110,11 @@ def test_an_interrupt_ends_the_workers(pool):
 
 
 @pytest.mark.expensive
-def test_a_proof_that_does_not_end_in_time_has_failed(pool):
+def test_a_proof_that_does_not_end_in_time_has_failed(pool, monkeypatch):
+    monkeypatch.setattr("model_check.conform.proving.pool.HUNG_SECONDS", 0)
     with pool("time.sleep(1_000)") as workers:
-        assert not workers.ends(3, Deadline(), 0)
-        assert "has not ended" in workers.result(3, Deadline(), 0).failure.reason
+        assert workers.early_result(3, Deadline()).failure.is_overdue
+        assert "has not ended" in workers.result(3, Deadline()).failure.reason
 
 
 @pytest.mark.expensive

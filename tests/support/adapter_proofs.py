@@ -4,7 +4,7 @@ import linecache
 import multiprocessing
 
 from model_check.proof.adapter.prove import prove_sizes
-from tests.support.tinyraft import write_tinyraft
+from tests.support.tinyraft import changed_tinyraft
 
 
 def _proof(adapter, servers):
@@ -20,12 +20,7 @@ def proof_of(adapter, servers=3):
 
 def proof_of_tinyraft(folder, changes):
     """The proof of tinyraft for three servers, after some replacements in it or in its adapter."""
-    write_tinyraft(folder)
-    files = [folder / "tinyraft.py", folder / "adapter.py"]
-    for old, new in changes.items():
-        (file,) = [each for each in files if old in each.read_text()]
-        assert file.read_text().count(old) == 1, old
-        file.write_text(file.read_text().replace(old, new))
+    changed_tinyraft(folder, changes)
     return proof_of(folder / "adapter.py")
 
 

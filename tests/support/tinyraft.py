@@ -1,6 +1,7 @@
 """tinyraft, a correct and pure Raft with its own types, and six bugs to plant in it."""
 
 import sys
+from collections.abc import Mapping
 from pathlib import Path
 
 from model_check.adapters import SOURCES
@@ -34,3 +35,14 @@ def write_tinyraft(folder: Path, bug: str | None = None) -> tuple[str, ...]:
     (folder / "tinyraft.py").write_text(source, "utf-8")
     (folder / "adapter.py").write_bytes((FOLDER / "adapter.py").read_bytes())
     return sys.executable, str(folder / "adapter.py")
+
+
+def changed_tinyraft(folder: Path, changes: Mapping[str, str]) -> tuple[str, ...]:
+    """Like `write_tinyraft`, with some replacements in the Raft or in its adapter."""
+    command = write_tinyraft(folder)
+    files = [folder / "tinyraft.py", folder / "adapter.py"]
+    for old, new in changes.items():
+        (file,) = [each for each in files if old in each.read_text("utf-8")]
+        assert file.read_text("utf-8").count(old) == 1, old
+        file.write_text(file.read_text("utf-8").replace(old, new), "utf-8")
+    return command

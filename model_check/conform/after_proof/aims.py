@@ -37,7 +37,7 @@ USUAL: Mapping[Quantity, float] = {
 UNLIKELY = 0.3
 """The further factor if it suggests other quantities."""
 MINOR_SHARE = 0.5
-"""See `Aim.minor_share`."""
+"""The share of the runs with unusual commands, and that of very long runs."""
 LARGEST: Mapping[Quantity, int] = {
     "term": 100_000,
     "index": 2_100,
@@ -58,8 +58,10 @@ ROUND_SIZES: Mapping[Quantity, Mapping[int, float]] = {
 """The sizes at which a number gets another digit or byte, with their shares. No constant shows such
 a limit if numbers are compared as texts, or by identity. A size also shows most bugs that begin at
 a smaller one."""
-UNUSUAL_COMMANDS = ' Ünï "A" |b, c:d;e=f\\\n', "x" * 300
+UNUSUAL_COMMANDS = ' Ünï€𝄞 "A" |b, c:d;e=f\\\n', "x" * 300
 """A command with what an encoding must escape, and one whose length does not fit in a byte."""
+BRIEF_AIM = Aim(unusual_commands=UNUSUAL_COMMANDS, unusual_share=0.1)
+"""The aim before a proof, when nothing is known of the Raft."""
 COMMAND_LENGTHS = range(16, 1 << 17)
 """The numbers that may limit the length of a command."""
 MOST_LENGTHS = 3
@@ -118,7 +120,8 @@ def aim_of(proof: SizeProof, constants: Sequence[CodeConstant], share: float) ->
         small_share=share * SMALL_SHARE,
         commands=tuple(dict.fromkeys((*proof.commands, *texts))),
         unusual_commands=(*UNUSUAL_COMMANDS, *_long_commands(constants)),
-        minor_share=share * MINOR_SHARE,
+        unusual_share=share * MINOR_SHARE,
+        long_share=share * MINOR_SHARE,
     )
 
 

@@ -1,15 +1,14 @@
 """Searches for a run of a real cluster that shows a bug in a Raft that is to be proved.
 
 `RunFinder.before_proof` tries small runs briefly, which shows most bugs sooner than a proof fails.
-`RunFinder.during_proof` tries the sizes that the source suggests, and `RunFinder.for_failed_goals`
-also those of a failed proof, which only aims the search.
+`RunFinder.for_failed_goals` also tries the sizes that the source and a failed proof suggest.
 
 A finding is a run of the unchanged adapter that the usual monitor rejects, and that a new process
 repeats. If a run only shows a known, harmless deviation from the paper, that deviation is allowed
 and the search begins again.
 """
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack, closing
 from dataclasses import dataclass, replace
 from functools import cached_property
@@ -17,7 +16,7 @@ from functools import cached_property
 from model_check.building.errors import TargetError
 from model_check.building.session import BuildSession
 from model_check.building.target import target_of
-from model_check.conform.after_proof.aims import aim_of
+from model_check.conform.after_proof.aims import BRIEF_AIM, aim_of
 from model_check.conform.after_proof.constants import constants_of
 from model_check.conform.after_proof.leaping import LeapingServers
 from model_check.conform.after_proof.lines import combined_location
@@ -30,12 +29,13 @@ from model_check.locating.locator import Locator
 from model_check.locating.stepped_evidence import SteppedRecorder
 from model_check.plan.adapter.setups import setup_for
 from model_check.proof.adapter.goals import RULES
-from model_check.proof.adapter.result import Refusal, SizeProof
+from model_check.proof.adapter.result import SizeProof
 from model_check.simulator.aimed.aim import Aim
 from model_check.simulator.aimed.leaps import unfolded_run
 from model_check.simulator.aimed.search import AimedCluster, AimedSearch, checked_work
 from model_check.simulator.run import Run
 from model_check.simulator.shorten import shortened_within
+from model_check.stepped.confirming.determinism import NotDeterministic, NotRepeated
 from model_check.stepped.confirming.fallbacks import clear
 from model_check.stepped.confirming.finding import ReplayedViolation
 from model_check.stepped.confirming.reader import StepReader
@@ -68,6 +68,10 @@ LARGER_AIMED_SHARE = 0.15
 _OUTSIDE_THE_PROOF = frozenset({*RULES_BY_ID, *PROPERTY_NAMES} - {*RULES, *FIGURE_3})
 
 
+class UnrepeatedViolation(Exception):
+    """A run has violated the rule or property that is the argument, but does not do so again."""
+
+
 @dataclass(frozen=True, kw_only=True)
 class RunFinder:
     """The searches on the adapter of ``setup``. Each returns the outcome of a run that violates a
@@ -81,24 +85,21 @@ class RunFinder:
     limit: Profile | None = None
     """The profile that decides which deviations a search may allow by itself."""
 
-    def before_proof(self, sizes: Sequence[int]) -> SteppedOutcome | None:
-        """Search clusters of these ``sizes`` briefly, only for what a proof would exclude."""
-        for size in sorted(sizes):
-            share = 1 if size == min(sizes) else LARGER_CLUSTER_SHARE
-            search = _RunSearch(self, {size: Aim()}, _OUTSIDE_THE_PROOF, share * BRIEF_WORK)
-            if outcome := self._unless_adapter_fails(search, [SizeProof("", size)]):
-                return outcome
-        return None
+    def before_proof(self, size: int, *, is_smallest: bool = True) -> SteppedOutcome | None:
+        """Search a cluster of this ``size`` briefly, only for what a proof would exclude.
 
-    def during_proof(
-        self, sizes: Sequence[int], has_ended: Callable[[], bool]
-    ) -> SteppedOutcome | None:
-        """Search for the same at the sizes that the constants in the source suggest, until the
-        proof ``has_ended``."""
-        unfinished = Refusal("code that it has not finished", "", None)
-        proofs = [SizeProof("", size, refusals=(unfinished,)) for size in sizes]
-        search = _RunSearch(self, self._aims(proofs), _OUTSIDE_THE_PROOF, SEARCH_WORK, has_ended)
-        return self._unless_adapter_fails(search, proofs)
+        Raises:
+            UnrepeatedViolation: if a run has a violation that a new process does not show.
+            AdapterFailed: if the adapter is at fault.
+        """
+        work = BRIEF_WORK * (1 if is_smallest else LARGER_CLUSTER_SHARE)
+        search = _RunSearch(self, {size: BRIEF_AIM}, _OUTSIDE_THE_PROOF, work)
+        try:
+            return self._outcome(search, [SizeProof("", size)])
+        except NotRepeated, NotDeterministic:
+            if search.violated:
+                raise UnrepeatedViolation(search.violated) from None
+            raise
 
     def for_failed_goals(self, proofs: Sequence[SizeProof]) -> SteppedOutcome | None:
         """Search the cluster of each of these failed ``proofs``. A fault of the adapter is an
@@ -133,15 +134,6 @@ class RunFinder:
             for proof in proofs
         }
 
-    def _unless_adapter_fails(
-        self, search: _RunSearch, proofs: Sequence[SizeProof]
-    ) -> SteppedOutcome | None:
-        """A Raft that reads a clock may not repeat its runs, and can still be proved."""
-        try:
-            return self._outcome(search, proofs)
-        except AdapterFailed:
-            return None
-
     def _outcome(self, search: _RunSearch, proofs: Sequence[SizeProof]) -> SteppedOutcome | None:
         deadline = self.deadline
         limit = self.limit or target_of(self.setup.adapter).limiting_profile
@@ -164,16 +156,10 @@ class RunFinder:
 
 class _RunSearch:
     """One search of ``finder`` with these ``aims``, which are given by their number of servers.
-    It does not check the ``ignored`` rules and properties, and gives up after this ``work`` or
-    as soon as it ``is_over``."""
+    It does not check the ``ignored`` rules and properties, and gives up after this ``work``."""
 
     def __init__(
-        self,
-        finder: RunFinder,
-        aims: Mapping[int, Aim],
-        ignored: frozenset[str],
-        work: float,
-        is_over: Callable[[], bool] = lambda: False,
+        self, finder: RunFinder, aims: Mapping[int, Aim], ignored: frozenset[str], work: float
     ) -> None:
         self._aims = aims
         self._ignored = ignored
@@ -181,8 +167,10 @@ class _RunSearch:
         self._seed = finder.seed
         self._work = work
         """The work that each attempt may take."""
-        self._is_over = is_over
         self._may_leap = any(aim.sizes for aim in aims.values())
+        self._is_guided = True
+        self.violated = ""
+        """The name of the violation that is being confirmed."""
 
     def result(self, setup: AdapterSetup, choice: FallbackChoice) -> ReplayResult:
         """Return the first finding that no deviation of ``choice`` allows.
@@ -195,10 +183,14 @@ class _RunSearch:
             setup = replace(setup, profile=choice.profile)
             try:
                 own, reader, finding = self._finding(setup)
-            except AdapterFailed:
-                if not self._may_leap:
+            except AdapterFailed as failed:
+                is_varying = isinstance(failed, NotRepeated | NotDeterministic)
+                if self._may_leap:
+                    self._may_leap = False  # a leap or a checkpoint may be at fault
+                elif is_varying and self._is_guided and not self.violated:
+                    self._is_guided = False  # a Raft that reads a clock cannot resume a run
+                else:
                     raise
-                self._may_leap = False  # a leap or a checkpoint may be at fault
                 continue
             clear(choice, finding, own, reader.hidden)
             if choice.profile == setup.profile:
@@ -206,8 +198,10 @@ class _RunSearch:
 
     def _finding(self, setup: AdapterSetup) -> tuple[AdapterSetup, StepReader, ReplayedViolation]:
         """Return a shortened and confirmed finding, after the setup and reader of its cluster."""
+        self.violated = ""
         with ExitStack() as stack:
             run = self._violating_run(setup, stack)
+            self.violated = run.label
             plain = stack.enter_context(closing(AdapterServers(self._setup(setup, len(run.nodes)))))
             run = self._short_run_on(plain, run)
         own = plain.given.declaring(plain.reader.init.features)
@@ -225,15 +219,11 @@ class _RunSearch:
             AimedCluster(stack.enter_context(closing(kind(self._setup(setup, size)))), aim)
             for size, aim in self._aims.items()
         ]
-        search = AimedSearch(clusters, str(self._seed), self._before_step)
+        check = self._deadline.check
+        search = AimedSearch(clusters, str(self._seed), check, is_guided=self._is_guided)
         if run := search.violating_run(self._work):
             return run
         raise OutOfTime("the search is over")
-
-    def _before_step(self) -> None:
-        self._deadline.check()
-        if self._is_over():
-            raise OutOfTime("the search is over")
 
     def _short_run_on(self, plain: AdapterServers, run: Run[AdapterMessage]) -> Run[AdapterMessage]:
         """Return ``run`` shortened, and without leaps."""

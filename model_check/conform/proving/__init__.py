@@ -4,6 +4,7 @@
 package gives it such processes, and joins their results with the searches of ``conform``:
 
 - `check` directs the work, and returns the `outcome`.
+- `controls` shows that the adapter lets a bug be seen.
 - `launch` finds out how Python runs the adapter. `pool` starts a `worker` in the same way for each
   size, and `messages` has what they exchange.
 - `answer` and `report` give the outcome in words, and as JSON. `obstacles` has the words for what

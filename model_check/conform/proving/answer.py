@@ -10,7 +10,8 @@ from dataclasses import replace
 
 from model_check.conform.answer import answer_of
 from model_check.conform.answer.failure import adapter_rows
-from model_check.conform.proving.obstacles import Obstacle, obstacles_of
+from model_check.conform.proving.controls import describe_reached
+from model_check.conform.proving.obstacles import CANNOT_FOLLOW, Obstacle, obstacles_of
 from model_check.conform.proving.outcome import DEFAULT_SIZES, ProofOutcome, feature_key
 from model_check.core_check.answer import PAPER_NAMES
 from model_check.explain.advice import advice_after_stop
@@ -18,16 +19,19 @@ from model_check.output.answer import Answer, Row, SearchCase, Section, Table
 from model_check.output.rows import count
 from model_check.stepped.self_test.fixed_size import describe_undeclared_size
 from model_check.support.caller import for_caller
+from raft_ref.support.text import printable
 from spec.properties import FIGURE_3
 
 GENERAL_ASSUMPTIONS = (
     "Messages may be lost, late or repeated, but none is forged or altered.",
-    "Your servers run as in the adapter: each event is atomic, and its writes are durable before "
-    "its messages are sent.",
+    "The program around your Raft acts as the adapter does: it runs one event at a time, and its "
+    "disk holds an event's writes, all or none, before the event's messages leave.",
 )
-"""What every proof assumes, beyond what the prover says of the adapter."""
+"""What every proof assumes of the world outside the code that it has read."""
 MOST_REFUSALS = 3
-"""The refusals that the default output shows in full."""
+"""The refusals that the default output shows in full. Each has another remedy."""
+MOST_OTHERS = 10
+"""The further obstacles that it names."""
 
 _PROPERTIES = ", ".join(PAPER_NAMES[name] for name in FIGURE_3)
 
@@ -50,6 +54,14 @@ def proof_answer(outcome: ProofOutcome, saved: Mapping[str, str] | None = None) 
     if outcome.built_in_size:
         headline = describe_undeclared_size(outcome.built_in_size)
         return replace(answer, headline=headline, advice="do that, and prove it again")
+    if shortfalls := outcome.shortfalls:
+        size = count(outcome.controls[-1].servers, "server")
+        return replace(
+            answer,
+            headline=f"the adapter shows too little for a proof: with {size}, {shortfalls[0]}",
+            explanation=[("also", text) for text in shortfalls[1:]],
+            advice="do that, and prove it again",
+        )
     if obstacles:
         return _obstructed(answer, outcome, obstacles)
     if outcome.proved_sizes != outcome.sizes:
@@ -67,6 +79,7 @@ def _holding(answer: Answer, outcome: ProofOutcome) -> Answer:
     theorem = f"is safe with {_servers(outcome.sizes)}, for unbounded terms and logs"
     uncovered = _and(outcome.uncovered)
     headline = f"{outcome.name} {theorem}" + (f", in runs without {uncovered}" if uncovered else "")
+    headline += ", as it is configured now" * bool(outcome.inputs)
     advice = ""
     if outcome.unallowed:
         headline = f"the proof does not cover {uncovered}. In other runs, {outcome.name} {theorem}"
@@ -74,7 +87,8 @@ def _holding(answer: Answer, outcome: ProofOutcome) -> Answer:
         advice = f"to accept that, give {for_caller('allow-unproved', keys)}"
     rules = {rule for proof in outcome.proofs for rule in proof.rules}
     properties = (
-        f"{_PROPERTIES}. They follow from the {count(len(rules), 'rule')} that each step obeys; "
+        f"{_PROPERTIES} (of committed entries). They follow from the "
+        f"{count(len(rules), 'rule')} that each step obeys; "
         "raft-ref prove --rules-only proves that."
     )
     assumed = [("assumed", text) for text in (*GENERAL_ASSUMPTIONS, *outcome.assumptions)]
@@ -84,11 +98,21 @@ def _holding(answer: Answer, outcome: ProofOutcome) -> Answer:
         headline=headline,
         explanation=[("properties", properties), *assumed],
         caveats=[
+            ("controls", _controls(outcome)),
+            ("only for", _and(outcome.inputs)),
             _size_caveat(outcome),
+            ("not proved", "; ".join(map(printable, outcome.unshown))),
             ("not proved", f"{others}; {for_caller('conform')} checks those"),
         ],
         advice=advice,
     )
+
+
+def _controls(outcome: ProofOutcome) -> str:
+    """Return what the real runs have shown, which is the most for the largest cluster."""
+    last = outcome.controls[-1]
+    damage = _and([each.control.damage for each in last.results])
+    return f"real runs had {_and(describe_reached(last.reached))}; control runs showed {damage}"
 
 
 def _violated(answer: Answer, outcome: ProofOutcome, of_run: Answer) -> Answer:
@@ -103,20 +127,27 @@ def _violated(answer: Answer, outcome: ProofOutcome, of_run: Answer) -> Answer:
 
 
 def _obstructed(answer: Answer, outcome: ProofOutcome, obstacles: Sequence[Obstacle]) -> Answer:
-    refusals = len({refusal for proof in outcome.proofs for refusal in proof.refusals})
-    shown = min(refusals, MOST_REFUSALS) or 1
+    by_remedy = {each.remedy: each for each in reversed(obstacles) if each.remedy}
+    is_refused = bool(by_remedy)
+    shown = [each for each in obstacles if each in by_remedy.values()][:MOST_REFUSALS]
+    shown = shown or [obstacles[0]]
+    others = [it.summary.removeprefix(CANNOT_FOLLOW) for it in obstacles if it not in shown]
+    more = len(others) - MOST_OTHERS
     advice = (
         "if no run can reach this state, let the code check the condition that excludes it. "
         f"Otherwise it is a rare bug: search longer with {for_caller('conform')}"
     )
-    if refusals or outcome.failures:
+    if is_refused or outcome.failures:
         advice = f"follow the remedy; {for_caller('conform')} checks your Raft as it is"
     return replace(
         answer,
         headline=obstacles[0].summary,
-        explanation=[row for obstacle in obstacles[:shown] for row in obstacle.rows],
+        explanation=[
+            *(row for obstacle in shown for row in obstacle.rows),
+            *(("also", summary) for summary in others[:MOST_OTHERS]),
+            ("also", f"{more} more, in the details" if more > 0 else ""),
+        ],
         caveats=[
-            *(("also", obstacle.summary) for obstacle in obstacles[shown:]),
             ("search", _search_result(outcome)),
             *_partial_caveats(outcome),
         ],
@@ -125,7 +156,9 @@ def _obstructed(answer: Answer, outcome: ProofOutcome, obstacles: Sequence[Obsta
 
 
 def _search_result(outcome: ProofOutcome) -> str:
-    """Return why the search for a real run has none."""
+    """Return why the search for a real run has none; empty if the code is refused."""
+    if any(proof.is_refused for proof in outcome.proofs):
+        return ""
     if outcome.search and outcome.search.failure:
         return f"the adapter has failed: {outcome.search.failure.reason}"
     return f"stopped by {outcome.stopped_by}" if outcome.stopped_by else "no run to a bug was found"
@@ -159,7 +192,13 @@ def _checked(outcome: ProofOutcome) -> str:
     paths = count(sum(proof.paths for proof in outcome.proofs), "path")
     goals = count(sum(proof.goals for proof in outcome.proofs), "goal")
     has_paths = any(proof.paths for proof in outcome.proofs)
-    return f"{name}: {goals} on {paths} through its code" if has_paths else name
+    replayed = sum(proof.replayed for proof in outcome.proofs)
+    work = f"{goals} on {paths} through its code, {replayed:,} of them replayed in plain Python"
+    if steps := sum(proof.real_steps for proof in outcome.proofs):
+        term = max(proof.highest_term for proof in outcome.proofs)
+        log = max(proof.longest_log for proof in outcome.proofs)
+        work += f"; {count(steps, 'real step')} fit them, up to term {term:,} and index {log:,}"
+    return f"{name}: {work}" if has_paths else name
 
 
 def _work_sections(outcome: ProofOutcome) -> Iterator[Section]:

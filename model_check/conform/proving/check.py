@@ -1,5 +1,13 @@
-"""Proves a user's Raft size by size, and searches for a real run to a bug: briefly before the
-proof, beside a proof that takes long, and after the first size that fails.
+"""Proves a user's Raft size by size, and searches for a real run to a bug.
+
+The stages have a fixed order, and each but the last can end the command:
+
+1. The worker for the smallest size looks for code that it must refuse.
+2. For each size, a brief search looks for a bug, and the `controls` show that one could be seen.
+3. Each size is proved.
+4. If a goal fails, or the prover itself, a long search looks for a run.
+
+Their limits are amounts of work, so the verdict does not depend on the speed of the machine.
 
 A failed proof is no bug yet: the solver's example may be a state that no run reaches. So only a run
 of a real cluster gives the verdict `violated`.
@@ -10,31 +18,30 @@ import shlex
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
-from math import inf
 
 from model_check.building.errors import TargetError
 from model_check.building.session import BuildSession
 from model_check.building.target import Target, target_of
-from model_check.conform.after_proof.runs import RunFinder
+from model_check.conform.after_proof.runs import RunFinder, UnrepeatedViolation
 from model_check.conform.observer import CheckObserver
+from model_check.conform.proving.controls import SizeControls, controls_of, lenient_self_test
 from model_check.conform.proving.launch import PythonLaunch, launch_of
 from model_check.conform.proving.messages import WorkerResult
 from model_check.conform.proving.outcome import DEFAULT_SIZES, ProofOutcome
 from model_check.conform.proving.pool import WorkerPool
-from model_check.conform.stepped import SteppedOutcome, outcome_of_failure
+from model_check.conform.stepped import outcome_of_failure
 from model_check.output.rows import count
 from model_check.proof.adapter.result import Refusal, SizeProof
-from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.self_test.fixed_size import declared_size, undeclared_size
 from model_check.stepped.setup import AdapterSetup
 from model_check.support.deadline import Deadline, enforced
 from spec.monitor.profiles import Profile
 
-PATIENCE_SECONDS = 30.0
-"""The wait for the first size, at most half the budget, after which a search begins beside it."""
-MOST_SECONDS = 1_800.0
-"""The wait for one size after which its proof is given up, unless the user has set a budget."""
+_UNREPEATED = (
+    "a run has violated {}, but a new process does not repeat it: let the adapter fix the Raft's "
+    "clock and the seed of its random numbers, so that the run can be shown"
+)
 _NO_BYTECODE = "PYTHONDONTWRITEBYTECODE"
 
 
@@ -93,57 +100,84 @@ def prove_adapter(
             seed=options.seed,
             limit=options.limit,
         )
-        if search := finder.before_proof(outcome.sizes):
-            return replace(outcome, search=search)
         with _pool(outcome, launch, options, session) as pool:
-            if search := _search_beside(pool, finder, outcome.sizes):
-                return replace(outcome, search=search)
-            for position, servers in enumerate(outcome.sizes):
-                with observer.status(_status(servers)):
-                    seconds = MOST_SECONDS if deadline.left is None else inf
-                    result = pool.result(servers, deadline, seconds)
-                outcome, proof = _with_result(outcome, servers, result)
-                if not proof.holds:
-                    # The verdict can no longer be `proved`. A larger cluster has the same code, so
-                    # its proof would mostly repeat this failure, but a run may need that cluster.
-                    pool.close()
-                    proofs = [replace(proof, servers=size) for size in outcome.sizes[position:]]
-                    outcome = replace(outcome, search=finder.for_failed_goals(proofs))
-                    break
+            for so_far in _stages(outcome, pool, finder):
+                outcome = so_far
     return replace(outcome, stopped_by=deadline.ended)
 
 
-def _status(servers: int) -> str:
-    return f"proving it for {count(servers, 'server')}"
+def _stages(outcome: ProofOutcome, pool: WorkerPool, finder: RunFinder) -> Iterator[ProofOutcome]:
+    """Do the work, and yield the outcome whenever more is known."""
+    deadline, sizes = finder.deadline, outcome.sizes
+    with finder.observer.status("reading its code"):
+        early = pool.early_result(sizes[0], deadline)
+    if early and (early.unprovable or (early.proof and early.proof.is_refused)):
+        yield _with_result(outcome, sizes[0], early)[0]
+        return
+    outcome = _with_controls(outcome, finder)
+    yield outcome
+    if outcome.search or outcome.shortfalls:
+        return
+    for position, servers in enumerate(sizes):
+        with finder.observer.status(f"proving it for {count(servers, 'server')}"):
+            result = pool.result(servers, deadline)
+        outcome, proof = _with_result(outcome, servers, result)
+        yield outcome
+        if proof.holds:
+            continue
+        # The verdict can no longer be `proved`. A larger cluster has the same code, so its proof
+        # would mostly repeat this failure, but a run may need that cluster.
+        pool.close()
+        if not (proof.is_refused or (result.failure and result.failure.is_overdue)):
+            proofs = [replace(proof, servers=size) for size in sizes[position:]]
+            yield replace(outcome, search=finder.for_failed_goals(proofs))
+        return
 
 
-def _search_beside(
-    pool: WorkerPool, finder: RunFinder, sizes: tuple[int, ...]
-) -> SteppedOutcome | None:
-    """Wait for the proof of the first size. If it is slow, which a bug may cause, search for a run
-    until it ends."""
-    deadline = finder.deadline
-    with finder.observer.status(_status(sizes[0])):
-        if pool.ends(sizes[0], deadline, min(PATIENCE_SECONDS, (deadline.left or inf) / 2)):
-            return None
-    return finder.during_proof(sizes, lambda: pool.ends(sizes[0], deadline, 0))
+def _with_controls(outcome: ProofOutcome, finder: RunFinder) -> ProofOutcome:
+    """Return ``outcome`` with the brief search and the controls, up to the first size that has a
+    finding or a shortfall."""
+    deadline, setup = finder.deadline, finder.setup
+    tested = None
+    try:
+        for size in outcome.sizes:
+            try:
+                search = finder.before_proof(size, is_smallest=size == outcome.sizes[0])
+            except UnrepeatedViolation as violation:
+                unrepeated = SizeControls(servers=size, shortfalls=(_UNREPEATED.format(violation),))
+                return replace(outcome, controls=(*outcome.controls, unrepeated))
+            if search:
+                return replace(outcome, search=search)
+            with finder.observer.status("testing the adapter"), enforced(deadline):
+                deadline.check()
+                tested = tested or lenient_self_test(replace(outcome.adapter, servers=size))
+                controls = controls_of(setup, size, tested, deadline)
+            outcome = replace(outcome, controls=(*outcome.controls, controls))
+            if controls.shortfalls:
+                break
+    except AdapterFailed as failed:
+        return replace(outcome, search=outcome_of_failure(setup, failed))
+    return outcome
 
 
 def _started(
     outcome: ProofOutcome, session: BuildSession, *, may_narrow: bool
 ) -> tuple[ProofOutcome, PythonLaunch]:
-    """Start the adapter in plain Python with each size, and note what it declares."""
-    adapter = outcome.adapter
+    """Start the adapter in plain Python, and note what it declares."""
     sizes = outcome.sizes
+    adapter = replace(outcome.adapter, servers=sizes[0])
     try:
-        _try_sizes(adapter, sizes)
+        launch, init = launch_of(adapter, session.scratch())
     except AdapterFailed as failed:
         fixed = declared_size(failed)
         if not (fixed and may_narrow):
             raise
-        sizes = (fixed,)
-    adapter = replace(adapter, servers=sizes[0])
-    launch, init = launch_of(adapter, session.scratch())
+        adapter = replace(adapter, servers=fixed)
+        launch, init = launch_of(adapter, session.scratch())
+    if init.fixed_servers and may_narrow:
+        sizes = (init.fixed_servers,)
+    elif init.fixed_servers and sizes[1:]:
+        replace(adapter, servers=sizes[1]).start().close()  # for the adapter's own error
     if launch is None:
         raise not_provable(target_of(adapter))
     built_in_size = undeclared_size(adapter, init)
@@ -156,11 +190,6 @@ def _started(
         built_in_size=None if sizes == (built_in_size,) else built_in_size,
     )
     return outcome, launch
-
-
-def _try_sizes(adapter: Adapter, sizes: tuple[int, ...]) -> None:
-    for servers in sizes:
-        replace(adapter, servers=servers).start().close()
 
 
 def _pool(
@@ -180,12 +209,13 @@ def _with_result(
     outcome: ProofOutcome, servers: int, result: WorkerResult
 ) -> tuple[ProofOutcome, SizeProof]:
     """Return ``outcome`` with a worker's ``result``, and the proof that guides the search for a
-    run. To that search, a failure of the worker is like code that the prover has refused."""
+    run. To that search, a failure of the worker is like a step that the prover has misread."""
     if result.proof:
         return replace(outcome, proofs=(*outcome.proofs, result.proof)), result.proof
     if (failure := result.failure) is None:
         raise TargetError(result.unprovable)
-    refusal = Refusal(failure.reason, failure.remedy, failure.stack[-1] if failure.stack else None)
+    line = failure.stack[-1] if failure.stack else None
+    refusal = Refusal(failure.reason, failure.remedy, line, is_of_code=False)
     refused = SizeProof(outcome.name, servers, refusals=(refusal,))
     return replace(outcome, failures={**outcome.failures, servers: failure}), refused
 

@@ -6,16 +6,21 @@ started, and `raft_ref.adapter.serve` describes its process in a file.
 
 import json
 import re
+import subprocess
 from collections.abc import Sequence
 from contextlib import closing
 from dataclasses import dataclass, replace
 from pathlib import Path
 
 from model_check.building.errors import TargetError
+from model_check.proof.adapter import constants
 from model_check.stepped.protocol.cluster import Adapter
+from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.protocol.replies import InitOk
-from raft_ref.adapter import LAUNCH_FILE
+from raft_ref.adapter import HOST_FILE, LAUNCH_FILE
 
+OTHER_HASH_SEEDS = "1", "2", "3"
+"""Two strings have the same order in a set under these and the usual seed once in eight times."""
 _FLAG_WITH_VALUE = re.compile(r"-[a-zA-Z]*?(?P<letter>[cmWX])(?P<value>.*)", re.DOTALL)
 
 
@@ -31,6 +36,9 @@ class PythonLaunch:
     directory: str
     environment: dict[str, str]
     path: list[str]
+    constants: list[dict[str, str]]
+    """The `constants.constants_of` that process, and of some with other seeds for Python's hashes.
+    """
 
 
 def launch_of(adapter: Adapter, scratch: Path) -> tuple[PythonLaunch | None, InitOk]:
@@ -40,13 +48,38 @@ def launch_of(adapter: Adapter, scratch: Path) -> tuple[PythonLaunch | None, Ini
     Raises:
         AdapterFailed: if it does not start.
     """
-    file = scratch / "launch.json"
-    command = "env", f"{LAUNCH_FILE}={file}", *adapter.command
+    file, of_constants = scratch / "launch.json", scratch / "constants.json"
+    variables = {HOST_FILE: constants.__file__, constants.CONSTANTS_FILE: str(of_constants)}
+    assignments = map("=".join, (variables | {LAUNCH_FILE: str(file)}).items())
+    command = "env", *assignments, *adapter.command
     with closing(replace(adapter, command=command).start()) as cluster:
         init = cluster.init
-    launch = PythonLaunch(**json.loads(file.read_bytes())) if file.exists() else None
-    file.unlink(missing_ok=True)  # the environment may have credentials
+    if not (file.exists() and of_constants.exists()):
+        return None, init
+    launch = PythonLaunch(**json.loads(file.read_bytes()), constants=[_taken(of_constants)])
+    for name in variables:
+        launch.environment.pop(name, None)
+    file.unlink()  # the environment may have credentials
+    for seed in OTHER_HASH_SEEDS:
+        # The user's command may set a seed of its own, so its Python is started directly.
+        subprocess.run(  # noqa: S603 - the user's interpreter
+            [launch.executable, *launch.words],
+            cwd=launch.directory,
+            env=launch.environment | variables | {"PYTHONHASHSEED": seed},
+            input=b"",
+            capture_output=True,
+            check=False,
+        )
+        if not of_constants.exists():
+            raise AdapterFailed(f"it does not start with PYTHONHASHSEED={seed}")
+        launch.constants.append(_taken(of_constants))
     return launch, init
+
+
+def _taken(file: Path) -> dict[str, str]:
+    digests: dict[str, str] = json.loads(file.read_bytes())
+    file.unlink()
+    return digests
 
 
 def program_arguments(words: Sequence[str]) -> list[str]:

@@ -18,9 +18,14 @@ class WorkerRequest:
     """The value of `sys.path`."""
     servers: int
     options: dict[str, str]
+    constants: list[dict[str, str]]
+    """See `PythonLaunch.constants`."""
     step_seconds: float
     """How long one call of the user's code may take."""
     result_file: str
+    survey_file: str
+    """The file that the worker makes once it has found no code to refuse at first sight. It then
+    waits for the end of its standard input."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -34,6 +39,8 @@ class WorkerFailure:
     """The running calls of the user's code, the outermost first."""
     output: str = ""
     """The whole traceback, or the last that the process has printed."""
+    is_overdue: bool = False
+    """Whether it was ended as hung, although a faster machine might have finished it."""
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -21,6 +21,8 @@ from raft_ref.support.text import abridged, listed
 MOST_FIELDS = 24
 """The fields of a state that the default output shows."""
 MOST_SUSPECTS = 3
+MOST_PLACES = 3
+CANNOT_FOLLOW = "the prover cannot follow "
 
 
 class Obstacle(NamedTuple):
@@ -29,13 +31,18 @@ class Obstacle(NamedTuple):
     summary: str
     rows: Sequence[Row]
     details: Section
+    remedy: str = ""
+    """That of a refusal."""
 
 
 def obstacles_of(outcome: ProofOutcome) -> list[Obstacle]:
     """Return the obstacles of all sizes, each once, at the smallest size that has it. Refusals come
     first, since the proof cannot succeed before they are gone."""
     source = _Source(outcome.directory)
-    found = [_refused(each, source) for proof in outcome.proofs for each in proof.refusals]
+    by_kind: dict[str, dict[Refusal, None]] = {}
+    for refusal in (each for proof in outcome.proofs for each in proof.refusals):
+        by_kind.setdefault(refusal.what, {})[refusal] = None
+    found = [_refused([*alike], source) for alike in by_kind.values()]
     found += (_worker_failed(failure, source) for failure in outcome.failures.values())
     found += (_failed(goal, proof, source) for proof in outcome.proofs for goal in proof.failed)
     distinct: dict[str, Obstacle] = {}
@@ -80,16 +87,22 @@ class _Source(NamedTuple):
         return path if relative.startswith(os.pardir) else relative
 
 
-def _refused(refusal: Refusal, source: _Source) -> Obstacle:
+def _refused(alike: Sequence[Refusal], source: _Source) -> Obstacle:
+    """Return the obstacle of one kind of code, which may be in several lines."""
+    refusal = alike[0]
     line = refusal.line
-    where = f" at {source.place(line)}" if line else ""
+    places = [source.place(each.line) for each in alike if each.line]
+    where = f" at {listed(places, MOST_PLACES)}" if places else ""
     rows = [
         ("refused", f"{refusal.what}, in {source.brief(line)}" if line else refusal.what),
         ("source", source.text(line) if line else ""),
         ("remedy", refusal.remedy),
     ]
-    summary = f"the prover cannot follow {refusal.what}{where}"
-    return Obstacle(summary, rows, Section(title="Refused", rows=rows))
+    summary = f"{CANNOT_FOLLOW}{refusal.what}{where}"
+    others = source.listing([each.line for each in alike[1:] if each.line])
+    return Obstacle(
+        summary, rows, Section(title="Refused", rows=rows, lines=others), refusal.remedy
+    )
 
 
 def _worker_failed(failure: WorkerFailure, source: _Source) -> Obstacle:

@@ -9,6 +9,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Literal
 
+from model_check.conform.proving.controls import SizeControls
 from model_check.conform.proving.messages import WorkerFailure
 from model_check.conform.stepped import SteppedOutcome
 from model_check.proof.adapter.result import SizeProof
@@ -45,6 +46,8 @@ class ProofOutcome:
     """Whether the adapter's ``fixed_servers`` allows no other size."""
     built_in_size: int | None = None
     """The size that the Raft has built in without declaring it. Nothing is then tried."""
+    controls: tuple[SizeControls, ...] = ()
+    """One for each size that has been searched without a finding."""
     proofs: tuple[SizeProof, ...] = ()
     """One for each size whose proof has ended, whether it holds or not."""
     failures: Mapping[int, WorkerFailure] = field(default_factory=dict)
@@ -57,14 +60,20 @@ class ProofOutcome:
 
     @property
     def failed_start(self) -> AdapterFailed | None:
-        """The failure of an adapter that has not even started, so that nothing was tried."""
+        """The failure of an adapter that is too broken for a proof to begin."""
         has_started = self.proofs or self.failures
         return self.search.failure if self.search and not has_started else None
 
     @property
     def proved_sizes(self) -> tuple[int, ...]:
-        """The sizes for which all goals hold."""
-        return tuple(proof.servers for proof in self.proofs if proof.holds)
+        """The sizes for which all goals hold, and the controls show that they might not have."""
+        earned = {each.servers for each in self.controls if not each.shortfalls}
+        return tuple(it.servers for it in self.proofs if it.holds and it.servers in earned)
+
+    @property
+    def shortfalls(self) -> list[str]:
+        """The reasons why a proof through this adapter would say too little."""
+        return [text for each in self.controls for text in each.shortfalls]
 
     @property
     def uncovered(self) -> list[str]:
@@ -80,6 +89,16 @@ class ProofOutcome:
     def assumptions(self) -> list[str]:
         """What the proof trusts about the adapter, at any size."""
         return [*dict.fromkeys(text for proof in self.proofs for text in proof.assumptions)]
+
+    @property
+    def unshown(self) -> list[str]:
+        """What the adapter does not show, so that the proof claims nothing about it."""
+        return [*dict.fromkeys(text for proof in self.proofs for text in proof.unshown)]
+
+    @property
+    def inputs(self) -> list[str]:
+        """The settings, environment variables and files for whose present values it is proved."""
+        return [*dict.fromkeys(text for proof in self.proofs for text in proof.inputs)]
 
     @property
     def verdict(self) -> ProofVerdict:

@@ -8,11 +8,11 @@ import signal
 import subprocess
 import sys
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import ExitStack
 from dataclasses import asdict
-from math import inf
 from pathlib import Path
+from typing import IO, cast
 
 import msgspec
 
@@ -24,6 +24,8 @@ from raft_ref.entry import PROVER
 
 SYMBOLIC_SLOWDOWN = 6
 """How many step timeouts one call of the user's code may take, including the solver's work."""
+HUNG_SECONDS = 3_600.0
+"""The wait after which a worker counts as hung, unless the user has set a budget."""
 _POLL_SECONDS = 0.02
 _KEPT_OUTPUT = 4000
 """The characters of a crashed worker's output that the answer quotes."""
@@ -53,34 +55,46 @@ class WorkerPool(ExitStack):
         self._step_timeout = step_timeout
         self._scratch = scratch
         self._processes: dict[int, subprocess.Popen[bytes]] = {}
+        self._hung: set[int] = set()
 
-    def ends(self, servers: int, deadline: Deadline, seconds: float) -> bool:
-        """Return whether the worker for this many ``servers`` ends within ``seconds``. Workers
-        start only during this call.
+    def early_result(self, servers: int, deadline: Deadline) -> WorkerResult | None:
+        """Start only the worker for this many ``servers``, and wait for the end of its survey.
+        Return its result if it ends before that. Otherwise it waits for a call of `result`."""
+        self._start(servers)
+        process, surveyed = self._processes[servers], self._file(servers, "surveyed")
+        if not _waited(lambda: surveyed.exists() or process.poll() is not None, deadline):
+            _end(process)
+            self._hung.add(servers)
+        return None if surveyed.exists() else self._result_of(servers)
+
+    def result(self, servers: int, deadline: Deadline) -> WorkerResult:
+        """Return the result for this many ``servers``. Further workers start only during this call.
 
         Raises:
             KeyboardInterrupt: at Ctrl-C, or at the ``deadline``.
         """
-        end = time.monotonic() + seconds
-        while servers not in self._processes or self._processes[servers].poll() is None:
-            deadline.check()
-            running = sum(process.poll() is None for process in self._processes.values())
-            if self._waiting and running < self._count:
-                self._start(self._waiting.pop(0))
-            elif time.monotonic() < end:
-                time.sleep(_POLL_SECONDS)
-            else:
-                return False
-        return True
 
-    def result(self, servers: int, deadline: Deadline, seconds: float = inf) -> WorkerResult:
-        """Return the result for this many ``servers``, which is a failure unless it `ends`."""
-        if not self.ends(servers, deadline, seconds):
-            failure = WorkerFailure(
-                reason=f"the proof has not ended in {seconds / 60:g} minutes",
-                remedy="Give it a larger budget, or fewer servers.",
+        def has_ended() -> bool:
+            running = sum(process.poll() is None for process in self._processes.values())
+            if servers in self._processes and self._processes[servers].poll() is not None:
+                return True
+            if self._waiting and running < self._count:
+                self._start(self._waiting[0])
+            for process in self._processes.values():
+                cast(IO[bytes], process.stdin).close()
+            return False
+
+        if not _waited(has_ended, deadline):
+            self._hung.add(servers)
+        return self._result_of(servers)
+
+    def _result_of(self, servers: int) -> WorkerResult:
+        if servers in self._hung:
+            reason = f"the proof has not ended in {HUNG_SECONDS / 60:g} minutes"
+            remedy = "Give it a larger budget, or fewer servers."
+            return WorkerResult(
+                failure=WorkerFailure(reason=reason, remedy=remedy, is_overdue=True)
             )
-            return WorkerResult(failure=failure)
         exit_code = self._processes[servers].returncode
         file = self._file(servers, "result")
         if exit_code == 0 and file.exists():
@@ -92,6 +106,7 @@ class WorkerPool(ExitStack):
         return self._scratch / f"{kind}-{servers}"
 
     def _start(self, servers: int) -> None:
+        self._waiting.remove(servers)
         launch = self._launch
         # The user's environment may lack the solver, so ours comes last.
         packages = [entry for entry in sys.path if entry.endswith("-packages")]
@@ -100,8 +115,10 @@ class WorkerPool(ExitStack):
             path=[*dict.fromkeys([*launch.path, *packages])],
             servers=servers,
             options={**self._options},
+            constants=launch.constants,
             step_seconds=SYMBOLIC_SLOWDOWN * self._step_timeout,
             result_file=str(self._file(servers, "result")),
+            survey_file=str(self._file(servers, "surveyed")),
         )
         request_file = self._file(servers, "request")
         request_file.write_text(json.dumps(asdict(request)), "ascii")
@@ -111,7 +128,7 @@ class WorkerPool(ExitStack):
                 [launch.executable, *flags, PROVER, request_file],
                 cwd=launch.directory,
                 env=launch.environment | {"PYTHONHASHSEED": "0"},
-                stdin=subprocess.DEVNULL,
+                stdin=subprocess.PIPE,
                 stdout=output,
                 stderr=output,
                 process_group=0,  # so that Ctrl-C reaches only raft-ref
@@ -120,9 +137,21 @@ class WorkerPool(ExitStack):
         self._processes[servers] = process
 
 
+def _waited(condition: Callable[[], bool], deadline: Deadline) -> bool:
+    """Wait for ``condition``. Return False if that takes so long that a worker must be hung."""
+    start = time.monotonic()
+    while not condition():
+        deadline.check()
+        if deadline.left is None and time.monotonic() - start >= HUNG_SECONDS:
+            return False
+        time.sleep(_POLL_SECONDS)
+    return True
+
+
 def _end(process: subprocess.Popen[bytes]) -> None:
     if process.poll() is None:  # afterwards, another group may have its id
         kill_group(process)
+    cast(IO[bytes], process.stdin).close()
     process.wait()
 
 

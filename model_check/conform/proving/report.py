@@ -8,6 +8,7 @@ from msgspec import UNSET, UnsetType
 from model_check.conform.proving.answer import GENERAL_ASSUMPTIONS
 from model_check.conform.proving.outcome import ProofOutcome, ProofVerdict
 from model_check.conform.report.failure import failure_report
+from model_check.findings.controls import ControlResult
 from model_check.output.report import Count, Duration, Positive, Report, ReportPart, part_from
 from model_check.proof.adapter.result import CodeLine, SizeProof
 from model_check.stepped.protocol.schedule import SchedulePart, schedule_part
@@ -78,7 +79,22 @@ class SizeProofPart(ReportPart, frozen=True, kw_only=True):
     goals: Count
     replayed: Count
     """The paths of which an example has given the same result in plain Python."""
+    real_steps: Count = 0
+    """The steps of plain runs that were found to lie inside the proof."""
+    highest_term: Count = 0
+    longest_log: Count = 0
     processor_seconds: Duration
+
+
+class SizeControlsPart(ReportPart, frozen=True, kw_only=True):
+    """What the real runs of one size have shown. A size is proved only without `shortfalls`."""
+
+    servers: Positive
+    reached: Sequence[str]
+    """The milestones that a proof needs, as far as they were reached."""
+    results: Sequence[ControlResult]
+    shortfalls: Sequence[str]
+    """Each says what is missing, and what to do."""
 
 
 class WorkerFailurePart(ReportPart, frozen=True, kw_only=True):
@@ -105,6 +121,11 @@ class ProveAdapterReport(Report, frozen=True, kw_only=True):
     assumptions: Sequence[str]
     uncovered: Sequence[str]
     """The adapter's features that the proof leaves out, whether allowed or not."""
+    unshown: Sequence[str] = ()
+    """What the adapter does not show, so that nothing is claimed about it."""
+    inputs: Sequence[str] = ()
+    """The settings, environment variables and files for whose present values the proof holds."""
+    controls: Sequence[SizeControlsPart] = ()
     proofs: Sequence[SizeProofPart]
     """One for each size whose proof has ended."""
     failures: Sequence[WorkerFailurePart]
@@ -129,6 +150,9 @@ def proof_report(outcome: ProofOutcome) -> Report:
         properties=FIGURE_3,
         assumptions=[*GENERAL_ASSUMPTIONS, *outcome.assumptions],
         uncovered=outcome.uncovered,
+        unshown=outcome.unshown,
+        inputs=outcome.inputs,
+        controls=[part_from(SizeControlsPart, each) for each in outcome.controls],
         proofs=[*map(_size_part, outcome.proofs)],
         failures=[
             WorkerFailurePart(servers=servers, reason=failure.reason, stack=_lines(failure.stack))

@@ -34,6 +34,7 @@ def variant_answer(
         headline=answer.headline + ", if only an entry's term and command count" * bool(entries),
         explanation=[*answer.explanation, ("assumed", _RESTARTS)],
         caveats=[
+            *(row for row in answer.caveats if row[0] in ("controls", "only for")),
             why,
             ("not proved", "other sizes of cluster, any feature beyond Figure 2"),
             *[("not proved", own_fields)] * bool(entries),

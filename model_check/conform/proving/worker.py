@@ -10,7 +10,7 @@ import os
 import signal
 import sys
 import traceback
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import asdict
 from importlib import import_module
 from pathlib import Path
@@ -32,20 +32,26 @@ def main(fields: Mapping[str, Any]) -> NoReturn:
     # The parent reads this stream only for the stack of a crash.
     crash_log = open(os.dup(2), "w", encoding="utf-8", errors="backslashreplace")  # noqa: SIM115
     faulthandler.enable(crash_log)
-    for descriptor in (1, 2):
-        os.dup2(os.open(os.devnull, os.O_WRONLY), descriptor)
+    from_parent = os.dup(0)
+    for descriptor in (0, 1, 2):
+        os.dup2(os.open(os.devnull, os.O_RDWR), descriptor)
+
+    def pause() -> None:
+        Path(request.survey_file).touch()
+        os.read(from_parent, 1)
+
     # A second thread could free the solver's objects while the solver runs, and corrupt its memory.
     signal.signal(signal.SIGALRM, _Watchdog(request).check)
     signal.setitimer(signal.ITIMER_REAL, _WATCH_SECONDS, _WATCH_SECONDS)
     try:
-        _finish(request, _result(request))
+        _finish(request, _result(request, pause))
     finally:  # `_finish` never returns
         traceback.print_exc(file=crash_log)
         crash_log.flush()
         os._exit(1)
 
 
-def _result(request: WorkerRequest) -> WorkerResult:
+def _result(request: WorkerRequest, after_survey: Callable[[], None]) -> WorkerResult:
     try:
         import_module("z3")
         from model_check.proof.adapter.loading import NotAnAdapterServer
@@ -54,7 +60,13 @@ def _result(request: WorkerRequest) -> WorkerResult:
         problem = f"the adapter's Python, {sys.executable}, cannot load the prover ({error})"
         return WorkerResult(unprovable=f"{problem}. Install it there: {how_to_add('proof')}")
     try:
-        (proof,) = prove_sizes(request.arguments, [request.servers], request.options)
+        (proof,) = prove_sizes(
+            request.arguments,
+            [request.servers],
+            request.options,
+            constants=request.constants,
+            after_survey=after_survey,
+        )
     except NotAnAdapterServer as error:
         return WorkerResult(unprovable=f"cannot prove this adapter: {error}. Try raft-ref conform")
     except BaseException as error:  # the user's code may raise anything

@@ -5,7 +5,7 @@ that a symbolic step makes, and gets its shape.
 """
 
 from collections import Counter
-from collections.abc import Hashable, Iterator, Mapping
+from collections.abc import Hashable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from math import isqrt
 
@@ -18,7 +18,7 @@ from model_check.proof.adapter.invariants import weaken_by_sample
 from model_check.proof.adapter.layout import Layout
 from model_check.proof.adapter.loading import Subject
 from model_check.proof.adapter.names import ServerNames
-from model_check.proof.adapter.sampling import samples
+from model_check.proof.adapter.sampling import Sample
 from model_check.proof.adapter.shapes import Generalised, Shape, generalised
 from model_check.proof.adapter.steps import SentMessage, StepResult
 from model_check.proof.interpreter.terms import TRUE, Sym
@@ -59,7 +59,9 @@ def _with_opaque(value: Description, address: Address) -> Description:
 class Abstraction:
     """The shapes and invariants for one size of cluster."""
 
-    def __init__(self, subject: Subject, initial: Mapping[int, Description]) -> None:
+    def __init__(
+        self, subject: Subject, initial: Mapping[int, Description], found: Sequence[Sample]
+    ) -> None:
         self._subject = subject
         self.names = ServerNames(initial)
         self.layout = Layout(self.names)
@@ -68,7 +70,6 @@ class Abstraction:
         self._shown: Explored[tuple[int, Shape], Shown] = Explored()
         self._unique: dict[Shape, Shape] = {}
         self._general: dict[tuple[int, str, Description], list[Generalised]] = {}
-        found = list(samples(subject))
         self._conversions = Conversions((each.result.server for each in found), len(initial))
         self._samples = [
             each._replace(result=replace(each.result, server=self._convert(each.result.server)))

@@ -8,7 +8,7 @@ A message that arrives may be any that was sent, so its shape and its invariant 
 that its sender sends. Besides, it has the facts that `spec.proof.received` proves.
 """
 
-from collections.abc import Hashable, Mapping
+from collections.abc import Hashable, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import partial
 from typing import cast
@@ -26,6 +26,7 @@ from model_check.proof.adapter.goals import (
 )
 from model_check.proof.adapter.invariants import MOST_ROUNDS, ROUNDS, Weakener, binder
 from model_check.proof.adapter.loading import Subject
+from model_check.proof.adapter.sampling import Sample
 from model_check.proof.adapter.shapes import Binding, Generalised, Shape
 from model_check.proof.adapter.steps import SentMessage, StepResult
 from model_check.proof.adapter.views import (
@@ -69,11 +70,13 @@ class Transition:
 class Induction:
     """The search for the inductive invariants of one size of cluster."""
 
-    def __init__(self, subject: Subject, starts: Mapping[int, list[Path]]) -> None:
+    def __init__(
+        self, subject: Subject, starts: Mapping[int, list[Path]], samples: Sequence[Sample]
+    ) -> None:
         """``starts`` has the paths of making each server, of which none has an error."""
         self.subject = subject
         self.starts = starts
-        self.abstraction = Abstraction(subject, {it: starts[it][0].value for it in starts})
+        self.abstraction = Abstraction(subject, {it: starts[it][0].value for it in starts}, samples)
         self.names = self.abstraction.names
         self.solver = Solver()
         self.prover = Prover()
@@ -164,7 +167,7 @@ class Induction:
         assumed = self.assumed(case.node, case.shape)
         before = self.shown_before(case)
         message, of_event = self._received(case, before.view)
-        for path in self._paths_of(case):
+        for path in self.paths_of(case):
             conditions = (*of_event, before.facts, *path.conditions)
             # Whether a path is possible matters only if it fails, or leads to something new.
             is_usual = not path.error and self.abstraction.has_seen(case.node, path.value)
@@ -179,7 +182,8 @@ class Induction:
                 if not path.error:
                     self._follow(transition, assumed, before.view)
 
-    def _paths_of(self, case: Case) -> list[Path]:
+    def paths_of(self, case: Case) -> list[Path]:
+        """The paths of a case under the basic candidates, as they are now."""
         own = [self.abstraction.invariant(case.shape, case.node)]
         own += [self.abstraction.invariant(case.arrival.shape)] if case.arrival else []
         columns = {name: it for each in own for name, it in each.columns.items()}

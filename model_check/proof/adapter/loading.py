@@ -7,23 +7,26 @@ so this changes the process for good.
 import builtins
 import os
 import sys
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from importlib.util import find_spec
-from types import FrameType, ModuleType
+from types import ModuleType
 from typing import Any
 
+from model_check.proof.adapter.constants import constants_of, differing
+from model_check.proof.adapter.import_reads import ImportReads
+from model_check.proof.adapter.serving import host_parts, refusals_of_host
 from model_check.proof.symbolic import hooks
-from model_check.proof.symbolic.execution import RUN, Place
+from model_check.proof.symbolic.execution import RUN, Refused
 from model_check.proof.symbolic.importing import rewrite_imports, rewritten_code
+from raft_ref.support.text import listed
 
 COVERED_EVENTS = (
     *("election_timeout", "heartbeat_timeout", "propose", "restart", "compact", "apply_turn"),
     *("contact_lost", "quorum_check", "transfer", "transfer_timeout", "request_timeout"),
 )
 """The methods of an adapter that are steps of the proof, besides ``deliver``."""
-_DRAWS = ("Random.random", "Random.getrandbits", "urandom", "getrandom")
-"""The functions in C on which all random numbers of the library rest."""
+MOST_NAMES = 3
 _UNCOVERED = {
     "read": "reads",
     "lease_expired": "reads",
@@ -52,8 +55,10 @@ class ServedAdapter:
     settings: Any
     library: Mapping[str, Any]
     """The globals of `raft_ref.adapter`, or of the user's copy of it."""
-    draws: tuple[Place, ...] = ()
-    """The lines that have drawn a random number before that call. It would pass for a constant."""
+    refusals: tuple[Refused, ...] = ()
+    """Those of what the script has done before that call."""
+    inputs: tuple[str, ...] = ()
+    """Words for the environment variables and files that it has read."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -84,6 +89,23 @@ class Subject:
         covered = filter(_is_timer, self.declared.get("events", ()))
         return [(each["name"], "like" in each) for each in covered]
 
+    @property
+    def unshown(self) -> tuple[str, ...]:
+        """Words for what it does not show of the Raft."""
+        applying = "that a server applies only committed entries (the adapter has no `applied`)"
+        return (
+            *[applying] * ("applied" not in self.declared["reports"]),
+            *["the data in snapshots"] * self.has_snapshots,
+            *self.declared.get("left_out", ()),
+        )
+
+    @property
+    def inputs(self) -> tuple[str, ...]:
+        """Words for the values that a user may change, and that the proof takes as they are."""
+        settings = self.declared.get("settings", ())
+        values = (f"{it['option']}={','.join(dict.fromkeys(it['values']))}" for it in settings)
+        return *values, *self.adapter.inputs
+
     def start(self, node: int) -> Any:
         """A new server, in the symbolic run."""
         nodes = hooks.sequence(list(self.nodes))
@@ -96,8 +118,11 @@ def _is_timer(event: Mapping[str, Any]) -> bool:
     return is_plain and event.get("like", "election_timeout") == "election_timeout"
 
 
-def served_adapter(arguments: Sequence[str]) -> ServedAdapter:
-    """Run ``python ARGUMENTS`` in this process, up to its call of `serve`.
+def served_adapter(
+    arguments: Sequence[str], constants: Sequence[Mapping[str, str]] = ()
+) -> ServedAdapter:
+    """Run ``python ARGUMENTS`` in this process, up to its call of `serve`. ``constants`` has the
+    `constants_of` some plain processes of that command, which this one must have too.
 
     Raises:
         NotAnAdapterServer: if it ends without one.
@@ -107,24 +132,22 @@ def served_adapter(arguments: Sequence[str]) -> ServedAdapter:
 
     def intercept(names: dict[str, Any]) -> None:
         def serve(name: str, start: Callable[..., Any], settings: Any = ()) -> None:
-            served.append(ServedAdapter(name, start, settings, names))
+            sys.setprofile(None)
+            refusals = tuple(refusals_of_host(names, loaded))
+            served.append(ServedAdapter(name, start, settings, {**names}, refusals))
             raise _Served
 
         if {"_AdapterHost", "AdapterServer", "serve"} <= names.keys():
             RUN.own_files.add(names["__file__"])
             names["serve"] = serve
+            loaded = host_parts(names)
 
-    def note_draw(_: FrameType, event: str, called: Any) -> None:
-        if event == "c_call" and called.__qualname__ in _DRAWS:
-            place = RUN.place()
-            draws.extend([place] if place and "-packages" not in place[0] else [])
-
-    draws: list[Place] = []
+    reads = ImportReads()
     hooks.LOADED.append(intercept)
     own_input = sys.stdin
     try:
         with open(os.devnull, encoding="utf-8") as sys.stdin:
-            sys.setprofile(note_draw)
+            sys.setprofile(reads.note)
             _run_main(arguments)
     except _Served, SystemExit:
         pass
@@ -133,7 +156,29 @@ def served_adapter(arguments: Sequence[str]) -> ServedAdapter:
         sys.stdin = own_input
     if not served:
         raise NotAnAdapterServer("it has ended without calling `raft_ref.adapter.serve`")
-    return replace(served[0], draws=tuple(draws))
+    adapter = served[0]
+    refusals = *adapter.refusals, *_refusals_of_constants(adapter, reads, constants)
+    return replace(adapter, refusals=refusals, inputs=tuple(reads.inputs))
+
+
+def _refusals_of_constants(
+    adapter: ServedAdapter, reads: ImportReads, others: Sequence[Mapping[str, str]]
+) -> Iterator[Refused]:
+    """The script has left its ``with`` and ``finally`` blocks by now, whereas a real process serves
+    within them. So the comparison with the ``others`` also shows what those have undone."""
+    if harmful := reads.harmful():
+        remedy = "Get it in the server's constructor or in a step, or use a fixed value."
+        yield from (Refused(what, remedy, place) for place, what in harmful.items())
+        return
+    own = constants_of(adapter.start, adapter.settings) if others else {}
+    names = {name for other in others for name in differing(own, other)} - reads.start_times()
+    if names:
+        yield Refused(
+            f"a value that is not the same in every process ({listed(sorted(names), MOST_NAMES)})",
+            "Compute it without the order of a set, a clock or the process's surroundings, and do "
+            "not change it around the call of `serve`.",
+            None,
+        )
 
 
 def _run_main(arguments: Sequence[str]) -> None:
@@ -182,11 +227,14 @@ def subject_of(adapter: ServedAdapter, size: int, options: Mapping[str, str]) ->
     basic = {*adapter.library["_BASIC_EVENTS"]} - {*declared["unsupported"]}
     events = tuple(each for each in COVERED_EVENTS if each in (*basic, *declared["reports"]))
     further = host._events - {*COVERED_EVENTS, *_UNCOVERED, "persist"}
+    timers = {"heartbeat_timeout", "request_timeout"}
+    has_heartbeats = size == 1 or not timers.isdisjoint(events) or server.custom_events()
     uncovered = [
         *(_UNCOVERED.get(each) for each in (*declared["reports"], *declared.get("features", ()))),
         *(f"the event {each}" for each in sorted(further) if each in declared["reports"]),
         "disk errors" if adapter.library["_failing_disk"](server) else None,
         None if all(map(_is_timer, server.custom_events())) else "custom events",
+        None if has_heartbeats else "heartbeats",
         "documented promises" if "promises" in declared else None,
     ]
     RUN.shared.clear()

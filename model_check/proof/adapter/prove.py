@@ -2,7 +2,7 @@
 
 import gc
 import time
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from model_check.proof.adapter import cases
@@ -21,21 +21,29 @@ from model_check.proof.adapter.proved_paths import ProvedPaths
 from model_check.proof.adapter.real_runs import RealRuns
 from model_check.proof.adapter.replay import Replayer
 from model_check.proof.adapter.result import FailedGoal, Refusal, SizeProof
+from model_check.proof.adapter.sampling import sampled_runs
+from model_check.proof.adapter.survey import (
+    refusals_of_runs,
+    refusals_of_start,
+    refused_calls,
+    refused_steps,
+)
 from model_check.proof.adapter.views import KIND_NUMBERS, ROLE_NAMES
 from model_check.proof.adapter.words import in_words
 from model_check.proof.symbolic.execution import RUN, Path, Refused
 from model_check.proof.symbolic.prover import Prover
 
-_OF_FEATURES = {
-    "pre_vote": "Of pre-vote, only that it is safe is proved, not that it prevents disruption.",
-    "snapshots": "A snapshot holds the state machine as of the index that it names.",
-}
-
 
 def prove_sizes(
-    arguments: Sequence[str], sizes: Sequence[int], options: Mapping[str, str]
+    arguments: Sequence[str],
+    sizes: Sequence[int],
+    options: Mapping[str, str],
+    *,
+    constants: Sequence[Mapping[str, str]] = (),
+    after_survey: Callable[[], None] = lambda: None,
 ) -> Iterator[SizeProof]:
-    """The proof of the adapter that ``python ARGUMENTS`` serves, for each size.
+    """The proof of the adapter that ``python ARGUMENTS`` serves, for each size. ``constants`` are
+    as for `served_adapter`. ``after_survey`` is called if the `survey` has found no obstacle.
 
     Raises:
         NotAnAdapterServer: if that command serves no plain `AdapterServer`.
@@ -43,37 +51,47 @@ def prove_sizes(
     gc.set_threshold(
         200_000, 50, 1_000
     )  # most objects are terms, which live as long as the process
-    adapter = served_adapter(arguments)
+    adapter = served_adapter(arguments, constants)
     for size in sizes:
         start = time.process_time()
         result = SizeProof(adapter.name, size, fixed_servers(adapter))
         if result.fixed_servers in (None, size):
             RUN.prover = Prover()
-            result = _proved(subject_of(adapter, size, options), result)
+            result = _proved(subject_of(adapter, size, options), result, after_survey)
         yield replace(result, processor_seconds=time.process_time() - start)
 
 
-def _proved(subject: Subject, result: SizeProof) -> SizeProof:
+def _proved(subject: Subject, result: SizeProof, after_survey: Callable[[], None]) -> SizeProof:
     result = replace(result, uncovered=subject.uncovered, rules=RULES)
-    if draws := subject.adapter.draws:
-        remedy = "Draw it in the server's constructor, where the proof covers every value."
-        refusal = Refusal("a random number that is drawn at import", remedy, code_line(draws[0]))
-        return replace(result, refusals=(refusal,))
     starts = {node: cases.start_paths(subject, node) for node in subject.nodes}
-    if failing := [path for paths in starts.values() for path in paths if path.error]:
+    failing = [path for paths in starts.values() for path in paths if path.error]
+    refused = [*subject.adapter.refusals]
+    refused += (each.error for each in failing if isinstance(each.error, Refused))
+    if failing and not refused:
         return _with_error(result, failing[0])
+    runs = sampled_runs(subject)
+    refused += runs.refused or ([] if failing else refusals_of_start(subject, starts))
     try:
-        induction = Induction(subject, starts)
+        if not refused:
+            induction = Induction(subject, starts, runs.samples)
+            refused = refused_steps(induction, starts, runs) or refusals_of_runs(subject, runs)
+        if refused:
+            return _with_refusals(
+                result, [*refused, *refused_calls(subject), *runs.perhaps_refused]
+            )
+        after_survey()
         induction.run()
-    except Refused as refused:
-        return replace(_with_hints(result, subject), refusals=(refusal_of(refused),))
+    except Refused as error:
+        return _with_refusals(result, [error])
     failures = Failures(induction)
     failed = tuple(failures.failed_goals())
     result = replace(
         _with_hints(result, subject),
         failed=failed,
         refusals=tuple(_of_kinds(induction, failed)),
-        assumptions=tuple(_assumptions(subject)),
+        assumptions=tuple(sorted(RUN.assumptions)),
+        unshown=subject.unshown,
+        inputs=subject.inputs,
         suspects=failures.suspects(),
         invariants=tuple(_invariants(induction)),
         paths=len(induction.transitions),
@@ -94,7 +112,8 @@ def _compared(induction: Induction, result: SizeProof) -> SizeProof:
         runs.run()
         replayer.replay_all()
     except Refused as refused:
-        return replace(result, refusals=(refusal_of(refused), *result.refusals))
+        difference = replace(refusal_of(refused), is_of_code=False)
+        return replace(result, refusals=(difference, *result.refusals))
     return replace(
         result,
         paths=result.paths - replayer.impossible,
@@ -110,11 +129,13 @@ def _with_hints(result: SizeProof, subject: Subject) -> SizeProof:
     return replace(result, thresholds=thresholds(subject.nodes), commands=tuple(RUN.texts))
 
 
+def _with_refusals(result: SizeProof, refused: Iterable[Refused]) -> SizeProof:
+    return replace(result, refusals=tuple(dict.fromkeys(map(refusal_of, refused))))
+
+
 def _with_error(result: SizeProof, path: Path) -> SizeProof:
-    """The result for a server whose constructor is refused, or may raise."""
+    """The result for a server whose constructor may raise."""
     assert path.error is not None
-    if isinstance(path.error, Refused):
-        return replace(result, refusals=(refusal_of(path.error),))
     lines = tuple(map(code_line, path.places))
     failed = FailedGoal(None, error_text(path.error), None, lines, traceback_of(path.error))
     return replace(result, failed=(failed,))
@@ -130,22 +151,9 @@ def _of_kinds(induction: Induction, failed: Sequence[FailedGoal]) -> Iterator[Re
                 f"a message of the kind {arrival.kind!r}, which the rules cannot read",
                 "Describe it by a kind of Figure 2, or name it in `harmless_kinds`.",
                 next(map(code_line, transition.path.places), None),
+                is_of_code=False,
             )
             return
-
-
-def _assumptions(subject: Subject) -> Iterator[str]:
-    declared = subject.declared
-    yield "Your modules compute the same constants in every process."
-    yield from sorted(RUN.assumptions)
-    if "restart" not in subject.events:
-        yield "No server restarts: the adapter has no `restart`."
-    if "applied" not in declared["reports"]:
-        yield "Only committed entries are applied: the adapter has no `applied`."
-    for setting in declared.get("settings", ()):
-        values = ",".join(dict.fromkeys(setting["values"]))
-        yield f"The setting {setting['option']} is {values}."
-    yield from (_OF_FEATURES[it] for it in declared.get("features", ()) if it in _OF_FEATURES)
 
 
 def _invariants(induction: Induction) -> Iterator[str]:

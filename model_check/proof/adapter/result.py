@@ -63,6 +63,9 @@ class Refusal:
     remedy: str
     """A sentence that says how to rewrite it."""
     line: CodeLine | None
+    is_of_code: bool = True
+    """False if the prover has followed the code, but not to the result that Python gives. A bug may
+    hide there, so a search for a run is worth its time."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -91,6 +94,10 @@ class SizeProof:
     """The adapter's features that the proof leaves out, such as ``reads``."""
     assumptions: tuple[str, ...] = ()
     """What the proof trusts about this adapter, each as a sentence."""
+    unshown: tuple[str, ...] = ()
+    """What the adapter does not show, so that nothing is claimed about it."""
+    inputs: tuple[str, ...] = ()
+    """The settings, environment variables and files for whose present values the proof holds."""
     suspects: tuple[CodeLine, ...] = ()
     """The lines that are most particular to the failing paths, the likeliest first."""
     thresholds: tuple[Threshold, ...] = ()
@@ -111,6 +118,11 @@ class SizeProof:
     longest_log: int = 0
     """The largest numbers before those steps."""
     processor_seconds: float = 0
+
+    @property
+    def is_refused(self) -> bool:
+        """Whether the code must change before the prover can judge it."""
+        return any(each.is_of_code for each in self.refusals)
 
     @property
     def holds(self) -> bool:

@@ -1,10 +1,12 @@
 """Random runs of a small cluster, which show the structure of its states and messages.
 
-They run the rewritten code on known values. Nothing is proved or reported by them: they only give
-`layout` its first guess, and spare the solver the candidates for invariants that are plainly false.
+They run the rewritten code on known values. Nothing is proved by them: they give `layout` its first
+guess, spare the solver the candidates for invariants that are plainly false, and show code that the
+proof must refuse.
 """
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
+from dataclasses import dataclass, field
 from functools import partial
 from random import Random
 from typing import Any, NamedTuple
@@ -14,7 +16,7 @@ from model_check.proof.adapter.random_events import Call, RandomEvents
 from model_check.proof.adapter.steps import SentMessage, StepResult, started, take_step
 from model_check.proof.interpreter.terms import TRUE
 from model_check.proof.symbolic.descriptions import Description
-from model_check.proof.symbolic.execution import RUN
+from model_check.proof.symbolic.execution import RUN, Place, Refused
 from model_check.proof.symbolic.heap import built
 
 RUNS = 4
@@ -29,23 +31,42 @@ class Sample(NamedTuple):
     result: StepResult
 
 
-def samples(subject: Subject) -> Iterator[Sample]:
-    """The steps of some runs. A run ends early at an exception or a refusal."""
+@dataclass(slots=True)
+class SampledRuns:
+    """The steps of some runs. A run ends at an exception, and omits a step that is refused."""
+
+    samples: list[Sample] = field(default_factory=list)
+    places: set[Place] = field(default_factory=set)
+    """The statements that they have run."""
+    has_commit: bool = False
+    refused: list[Refused] = field(default_factory=list)
+    """The refusals of code that is refused whatever its values."""
+    perhaps_refused: list[Refused] = field(default_factory=list)
+    """The others. Some do not arise for unknown values, such as those of a state machine."""
+
+
+def sampled_runs(subject: Subject) -> SampledRuns:
+    """Take the runs."""
+    runs = SampledRuns()
     for seed in range(RUNS):
-        RUN.chance = Random(seed)  # noqa: S311 - no secret
+        RUN.chance, RUN.noted = Random(seed), runs.refused  # noqa: S311 - no secret
         try:
             starts = {it: RUN.paths(TRUE, partial(started, subject, it))[0] for it in subject.nodes}
-            if not any(each.error for each in starts.values()):
+            errors = [each.error for each in starts.values() if each.error]
+            runs.perhaps_refused += (each for each in errors if isinstance(each, Refused))
+            if not errors:
                 initial = {node: path.value for node, path in starts.items()}
-                yield from _random_run(subject, initial, RUN.chance)
+                _take_run(subject, initial, RUN.chance, runs)
         finally:
-            RUN.chance = None
+            RUN.chance = RUN.noted = None
             RUN.sampled_texts.clear()
+    return runs
 
 
-def _random_run(
-    subject: Subject, initial: Mapping[int, Description], chance: Random
-) -> Iterator[Sample]:
+def _take_run(
+    subject: Subject, initial: Mapping[int, Description], chance: Random, runs: SampledRuns
+) -> None:
+    latest = {**initial}
     servers = {node: built(state) for node, state in initial.items()}
     events = RandomEvents[SentMessage](subject, chance)
     for _ in range(STEPS_OF_A_SERVER * len(servers)):
@@ -53,11 +74,21 @@ def _random_run(
         if call.event == "propose":
             RUN.sampled_texts.update(call.arguments)
         paths = RUN.paths(TRUE, partial(_step, subject, servers[call.node], call))
-        if len(paths) != 1 or paths[0].error:
+        if len(paths) != 1:
             return
-        result, state = paths[0].value
+        (path,) = paths
+        runs.places.update(path.places)
+        if isinstance(path.error, Refused) and not path.error.address:
+            runs.perhaps_refused.append(path.error)
+            servers[call.node] = built(latest[call.node])
+            continue
+        if path.error:
+            return
+        result, state = path.value
+        latest[call.node] = result.server
         events.note(call.node, state, [(each.destination, each) for each in result.sent])
-        yield Sample(call.node, str(state.get("role")), result)
+        runs.samples.append(Sample(call.node, str(state.get("role")), result))
+        runs.has_commit |= type(commit := state.get("commit_index")) is not int or commit > 0
 
 
 def _step(subject: Subject, server: Any, call: Call[SentMessage]) -> tuple[StepResult, Any]:

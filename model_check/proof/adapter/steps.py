@@ -87,6 +87,8 @@ def take_step(subject: Subject, server: Any, event: str, *arguments: object) -> 
 
 
 def _sent(message: Any) -> SentMessage:
+    if "from" in message:  # the host would pass it on, but the proof takes the true sender
+        RUN.refuse("a message that names its sender in `from`", "Make it with `sent`.")
     kind = decided(message["kind"])
     payload = copy_described(message["payload"])
     if isinstance(payload, Opaque) or message.get("late"):

@@ -9,6 +9,7 @@ import os
 import re
 from collections import OrderedDict, deque
 from collections.abc import Callable
+from dataclasses import dataclass
 from enum import Enum, EnumType
 from functools import _lru_cache_wrapper, partial, reduce
 from inspect import CO_VARARGS
@@ -22,7 +23,7 @@ from types import (
     ModuleType,
     WrapperDescriptorType,
 )
-from typing import Any, NewType, NoReturn, get_origin, is_typeddict
+from typing import Any, NewType, get_origin, is_typeddict
 
 from model_check.proof.symbolic import library, methods, texts
 from model_check.proof.symbolic.classes import is_generated, is_rewritten, prepare_class
@@ -274,7 +275,24 @@ def _member(kind: Any, value: Any) -> Any:
     raise deliberate(ValueError(f"the value is not a valid {kind.__name__}"))
 
 
-def _refuse(function: Any) -> Callable[..., NoReturn]:
+@dataclass(frozen=True, slots=True)
+class RefusedCall:
+    """Takes the place of a function that the symbolic run cannot follow."""
+
+    function: Any
+    what: str
+    remedy: str
+
+    def __call__(self, /, *arguments: Any, **keywords: Any) -> Any:
+        """Refuse. If refusals are only noted, run the function, to reach the code behind it."""
+        RUN.refuse_or_note(self.what, self.remedy)
+        if not is_constant((*arguments, *keywords.values())):
+            RUN.refuse(self.what, self.remedy)
+        with RUN.plainly():
+            return wrapped(real_call(self.function, *arguments, **keywords))
+
+
+def _refuse(function: Any) -> RefusedCall:
     module = getattr(function, "__module__", None)
     name = getattr(function, "__qualname__", type(function).__qualname__)
     full_name = name if module in (None, "builtins") else f"{module}.{name}"
@@ -285,4 +303,4 @@ def _refuse(function: Any) -> Callable[..., NoReturn]:
             "The proof follows only Python code outside the standard library, and the functions "
             "that the manual lists. Let the adapter replace this one by plain Python."
         )
-    return lambda *_, **__: RUN.refuse(f"a call of `{full_name}`", remedy)
+    return RefusedCall(function, f"a call of `{full_name}`", remedy)

@@ -116,6 +116,8 @@ class Execution:
         """Whether rewritten functions take their symbolic branch."""
         self.chance: Random | None = None
         """If set, the values are concrete, and this makes the choices that are left."""
+        self.noted: list[Refused] | None = None
+        """If set, the refusals that a concrete run has gone past, to find further ones."""
         self.sampled_texts: set[str] = set()
         """The strings that take the place of an unknown one while the values are concrete."""
         self.prover: Prover
@@ -240,6 +242,12 @@ class Execution:
     def refuse(self, what: str, remedy: str, place: Place | None = None) -> NoReturn:
         """End the current path; by default, at the innermost line of the user's code."""
         self.interrupt(Refused(what, remedy, place or self.place()))
+
+    def refuse_or_note(self, what: str, remedy: str) -> None:
+        """Refuse code that is refused whatever its values, unless refusals are only `noted`."""
+        if self.noted is None:
+            self.refuse(what, remedy)
+        self.noted.append(Refused(what, remedy, self.place()))
 
     def place(self) -> Place | None:
         """The line that the user's code is at, or was at last."""
@@ -372,7 +380,7 @@ class Execution:
             )
         if id(thing) in self.shared:
             if not self.is_starting:
-                self.refuse(
+                self.refuse_or_note(
                     "a change of a global, a class attribute or a default argument",
                     "Keep all that changes in the server's own objects, such as `self`.",
                 )

@@ -48,6 +48,7 @@ class Aim:
     commands: tuple[str, ...] = ()
     """Commands to propose among the usual ones."""
     unusual_commands: tuple[str, ...] = ()
-    """Commands for runs of their own, which have the `minor_share`."""
-    minor_share: float = 0
-    """The share of those runs, and also that of very long runs, in which every count grows."""
+    """Commands for runs of their own, which have the `unusual_share`."""
+    unusual_share: float = 0
+    long_share: float = 0
+    """The share of very long runs, in which every count grows."""

@@ -202,13 +202,11 @@ def _minor_strategies[MessageT: RoutedMessage](
 ) -> Iterator[_Strategy[MessageT]]:
     """Yield the strategies of very long runs, and of unusual commands."""
     aim = cluster.aim
-    if aim.minor_share:
-        yield _AimedTrials(
-            cluster, None, aim.minor_share, f"{seed} long", before_each, LONG_RUN_PARTS
-        )
-    if aim.minor_share and aim.unusual_commands:
+    if share := aim.long_share:
+        yield _AimedTrials(cluster, None, share, f"{seed} long", before_each, LONG_RUN_PARTS)
+    if (share := aim.unusual_share) and aim.unusual_commands:
         unusual = AimedCluster(cluster.servers, replace(aim, commands=aim.unusual_commands))
-        yield _AimedTrials(unusual, None, aim.minor_share, f"{seed} unusual", before_each)
+        yield _AimedTrials(unusual, None, share, f"{seed} unusual", before_each)
 
 
 def _events_in[MessageT: RoutedMessage](moves: Sequence[RunMove[MessageT]]) -> int:
@@ -236,10 +234,16 @@ def _is_too_long[MessageT: RoutedMessage](run: Run[MessageT]) -> bool:
 
 
 class AimedSearch[MessageT: RoutedMessage]:
-    """A search on ``clusters``. ``before_each`` is called before each move, and may raise."""
+    """A search on ``clusters``. ``before_each`` is called before each move, and may raise. Its
+    coverage-guided part resumes earlier runs, so it needs servers that are deterministic."""
 
     def __init__(
-        self, clusters: Sequence[AimedCluster[MessageT]], seed: str, before_each: Callable[[], None]
+        self,
+        clusters: Sequence[AimedCluster[MessageT]],
+        seed: str,
+        before_each: Callable[[], None],
+        *,
+        is_guided: bool = True,
     ) -> None:
         self._strategies: list[_Strategy[MessageT]] = []
         for cluster in clusters:
@@ -249,8 +253,9 @@ class AimedSearch[MessageT: RoutedMessage]:
                 _AimedTrials(cluster, size, share, seed, before_each) for size, share in shares
             )
             self._strategies += _minor_strategies(cluster, seed, before_each)
-            guided = _GuidedTrials(cluster.servers, small * GUIDED_SHARE, seed, before_each)
-            self._strategies.append(guided)
+            if is_guided:
+                guided = _GuidedTrials(cluster.servers, small * GUIDED_SHARE, seed, before_each)
+                self._strategies.append(guided)
 
     @property
     def spent(self) -> float:

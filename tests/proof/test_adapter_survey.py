@@ -1,0 +1,104 @@
+"""The prover lists its obstacles before any search, also those around the call of `serve`."""
+
+from pathlib import Path
+
+import pytest
+
+from model_check.conform.proving.launch import launch_of
+from model_check.conform.proving.pool import WorkerPool
+from model_check.stepped.protocol.cluster import Adapter
+from model_check.support.deadline import Deadline
+from raft_ref import adapter
+from tests.support.adapter_proofs import source_of
+from tests.support.sizes import sampled
+from tests.support.tinyraft import changed_tinyraft
+
+pytestmark = pytest.mark.expensive
+
+GUARD = 300
+"""Seconds after which a worker surely hangs."""
+BATCH = "BATCH = 16\n"
+TIMEOUT = "def on_timeout(n):\n"
+PUSH = "def on_push(n, m):\n"
+SERVE = '    serve("tinyraft", Tiny)'
+START = "    def __init__(self, node, nodes, options):\n"
+REFUSED = {
+    "a cache": {
+        BATCH: f"from functools import cache\n{BATCH}least = cache(lambda a, b: min(a, b))\n",
+        "min(m.commit, upto))": "least(m.commit, upto))",
+    },
+    "a time that is read at import": {BATCH: "import time\nBATCH = 1 + int(time.time()) % 2\n"},
+    "an id of a process": {BATCH: "import os\nBATCH = 1 + os.getpid() % 2\n"},
+    "not the same in every process (tinyraft.BATCH)": {BATCH: "BATCH = int([*{*'12345'}][0])\n"},
+    "not the same in every process (tinyraft.LIMIT)": {
+        BATCH: f"{BATCH}LIMIT = 0\n",
+        TIMEOUT: f"{TIMEOUT}    assert not LIMIT or n.term < LIMIT\n",
+        SERVE: f"    R.LIMIT = 5_000\n    try:\n    {SERVE}\n    finally:\n        R.LIMIT = 0",
+    },
+    "a change of `_AdapterHost._cause`": {
+        SERVE: "    from raft_ref.adapter import _AdapterHost as Host\n    cause = Host._cause\n"
+        f"    Host._cause = lambda *given: cause(*given)\n{SERVE}"
+    },
+    "the thread": {
+        SERVE: "    import threading, time\n"
+        f"    threading.Thread(target=time.sleep, args=[999], daemon=True).start()\n{SERVE}"
+    },
+    "the servers that were made before": {
+        BATCH: f"{BATCH}MADE = []\n",
+        START: f"{START}        R.MADE.append(node)\n        self.number = len(R.MADE)\n",
+    },
+    "names its sender": {"term=m.term, **f)": "term=m.term, **f) | {'from': m.src}"},
+    "commits nothing in runs without heartbeats": {
+        "self.run(R.Submit(command))": "[]",
+        "def heartbeat_timeout(self):": "def unused(self):",
+    },
+}
+
+
+def early_result(command, scratch):
+    """The result of a worker that ends in its survey; else None."""
+    launch, _ = launch_of(Adapter(command=command, servers=3, step_timeout=GUARD), scratch)
+    with WorkerPool(launch, [3], {}, count=1, step_timeout=GUARD, scratch=scratch) as pool:
+        return pool.early_result(3, Deadline(GUARD))
+
+
+@pytest.mark.parametrize("what", sampled(REFUSED, 2))
+def test_an_obstacle_is_found_before_the_proof(what, tmp_path):
+    proof = early_result(changed_tinyraft(tmp_path, REFUSED[what]), tmp_path).proof
+    assert proof.is_refused
+    assert [what in each.what for each in proof.refusals] == [True]
+
+
+def test_all_obstacles_are_listed_even_in_a_row(tmp_path):
+    lines = ["os.getppid()", "SEEN.append(1)", "os.getuid()", "SEEN.clear()", "os.fspath(str(m))"]
+    changes = {
+        BATCH: f"import os\n{BATCH}SEEN = []\n",
+        TIMEOUT: TIMEOUT + "".join(f"    {line}\n" for line in lines[:3]),
+        PUSH: PUSH + "".join(f"    {line}\n" for line in lines[3:]),
+    }
+    refusals = early_result(changed_tinyraft(tmp_path, changes), tmp_path).proof.refusals
+    assert {source_of(each.line).strip() for each in refusals} == {*lines}
+
+
+def test_a_copy_of_the_host_is_refused_if_it_is_changed(tmp_path):
+    command = changed_tinyraft(tmp_path, {"from raft_ref.adapter import": "from copied import"})
+    source = Path(adapter.__file__).read_text("utf-8")
+    reply = 'return {"messages": _from(node, messages)}'
+    (tmp_path / "copied.py").write_text(source.replace(reply, f"server.state(); {reply}"), "utf-8")
+    (refusal,) = early_result(command, tmp_path).proof.refusals
+    assert "a change of `_AdapterHost`" in refusal.what
+
+
+def test_ordinary_reads_at_import_are_no_obstacle(tmp_path):
+    reads = (
+        "import logging, os, random, sys, time\nSTART = time.monotonic()\n"
+        "DEBUG = os.environ.get('RAFT_DEBUG')\nKINDS = {'a', 'b', 'c'}\nLOG = logging.getLogger()\n"
+        "random.seed(time.time())\nprint(os.getpid(), file=sys.stderr)\n"
+    )
+    uses = "    if DEBUG and 'a' in KINDS:\n        LOG.debug('%s', time.monotonic() - START)\n"
+    changes = {
+        BATCH: reads + BATCH,
+        TIMEOUT: TIMEOUT + uses,
+        SERVE: f"    try:\n    {SERVE}\n    finally:\n        is_done = True",
+    }
+    assert early_result(changed_tinyraft(tmp_path, changes), tmp_path) is None
