@@ -26,9 +26,8 @@ from model_check.proof.symbolic.descriptions import (
     Address,
     Compound,
     Description,
-    Opaque,
     Subset,
-    kind_of,
+    opaque_of,
 )
 from model_check.proof.symbolic.formulas import unknowns_in
 
@@ -49,7 +48,7 @@ def _name_of(sent: SentMessage) -> str:
 
 def _with_opaque(value: Description, address: Address) -> Description:
     if not address:
-        return Opaque(kind_of(value))
+        return opaque_of(value)
     assert isinstance(value, Compound | Subset)
     parts = [*value.parts]
     parts[address[0]] = _with_opaque(parts[address[0]], address[1:])

@@ -25,13 +25,7 @@ from model_check.proof.symbolic.descriptions import (
     OneOf,
     with_terms,
 )
-from model_check.proof.symbolic.execution import (
-    CHANGE_WHILE_SHOWN,
-    RUN,
-    ArbitraryError,
-    Branch,
-    Path,
-)
+from model_check.proof.symbolic.execution import CHANGE_WHILE_SHOWN, RUN, Branch, Path
 from model_check.proof.symbolic.formulas import Replacer, unknown, unknowns_in
 from model_check.proof.symbolic.heap import built, built_as_input
 
@@ -97,9 +91,8 @@ def delivery(node: int, shape: Shape, arrival: Arrival) -> Case:
 
 
 def _paths(assumed: Sym, function: Callable[[], object], scope: Hashable) -> list[Path]:
-    """The paths of a function, but for those on which an operation is assumed not to raise."""
     RUN.scope = scope
-    return [each for each in RUN.paths(assumed, function) if type(each.error) is not ArbitraryError]
+    return RUN.paths(assumed, function)
 
 
 def start_paths(subject: Subject, node: int) -> list[Path]:

@@ -70,7 +70,8 @@ class Conversions:
     ) -> Description:
         if isinstance(value, Constant) and type(value.value) is str and name in self._encoded:
             with suppress(ValueError):
-                return Compound(JSON, (), (copy_described(json.loads(value.value)),))
+                if json.dumps(content := json.loads(value.value)) == value.value:
+                    return Compound(JSON, (), (copy_described(content),))
         if not isinstance(value, Compound) or isinstance(value.kind, Encoding):
             return value
         first = self._first_keys.get(name)

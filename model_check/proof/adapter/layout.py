@@ -16,6 +16,7 @@ from model_check.proof.adapter.names import ServerNames
 from model_check.proof.interpreter.terms import ZERO
 from model_check.proof.symbolic.descriptions import (
     NO_ROWS,
+    AnyOrder,
     Compound,
     Constant,
     Description,
@@ -28,15 +29,18 @@ from model_check.proof.symbolic.descriptions import (
     as_one_of,
     integer_of,
     is_option,
+    joined,
     kind_of,
     merged_rows,
+    opaque_of,
+    widened,
     with_codes,
     with_terms,
 )
+from model_check.proof.symbolic.domains import COLLECTIONS
 from model_check.proof.symbolic.formulas import POSITION
 from model_check.proof.symbolic.heap import Encoding, copy_described
 from model_check.proof.symbolic.objects import Attribute
-from model_check.proof.symbolic.stand_ins import CONTAINERS
 
 COMMAND = re.compile(r"v\d+")
 """The commands of the random runs."""
@@ -92,12 +96,27 @@ class Field:
     """Those that `forms` has been learnt from."""
     can_be_rows: bool = True
     example: Description | None = None
+    opaque: Opaque | None = None
+    """If its content is not followed, the description of all that it has held."""
     role: Role = Role.KNOWN
 
     @property
     def variety(self) -> int:
         """The most values that it has had at one owner."""
         return max(map(len, self.by_owner.values()), default=0)
+
+    def with_value(self, value: Description) -> Opaque:
+        """The description of a value that is not followed, and of all that the field has held."""
+        new = widened(opaque_of(value))
+        both = new if self.opaque is None else joined(self.opaque, new)
+        return replace(both, example=self.example, origin=None, is_frozen=False)
+
+
+def is_data(value: Description) -> bool:
+    """Whether a value at a field that is not followed is opaque. A None, or a flag, stays known."""
+    if isinstance(value, OneOf):
+        return value.may_be_text
+    return isinstance(value, Opaque) or kind_of(value) is not type(None)
 
 
 def label_of(key: Hashable, kind: object) -> str:
@@ -132,8 +151,8 @@ def as_form(value: Description) -> Description:
         return value if copy == value else as_form(copy)
     if (term := integer_of(value)) is not None:
         return Integer(term)
-    if kind_of(value) is float:
-        return Opaque(float)
+    if kind_of(value) is float or isinstance(value, Opaque):
+        return widened(opaque_of(value))
     one_of = as_one_of(value)
     if one_of and any(
         type(it.value) is str and COMMAND.fullmatch(it.value) for _, it in one_of.options
@@ -155,7 +174,7 @@ def _skeleton(value: Description) -> Description:
 
 def _is_flat(value: Description) -> bool:
     if isinstance(value, Compound):
-        return all(map(_is_flat, value.parts))
+        return value.kind is not AnyOrder and all(map(_is_flat, value.parts))
     return not isinstance(value, Rows | Subset)
 
 
@@ -187,7 +206,7 @@ class Layout:
         if isinstance(value, Compound | Subset):
             is_plain = value.kind in (*_LISTS, set, frozenset) or _is_dict(value)
             return self.fields[f"{name} {value.kind.__name__ if is_plain else 'object'}"]
-        if isinstance(value, Opaque) and value.kind in (*CONTAINERS, tuple):
+        if isinstance(value, Opaque) and value.kind in COLLECTIONS:
             return self.fields[f"{name} {value.kind.__name__}"]
         return self.fields[name]
 
@@ -229,12 +248,17 @@ class Layout:
         own.kinds.add(kind_of(value))
         if isinstance(value, Compound | Subset):
             self._learn_container(own, value, sighting)
-            if (own.role if self._is_settled else self._of_container(own)) not in _COLLAPSED:
+            role = own.role if self._is_settled else self._of_container(own)
+            if role is Role.OPAQUE:
+                own.opaque = own.with_value(value)
+            if role not in _COLLAPSED:
                 for part_name, part in zip(self.parts_of(name, value), value.parts, strict=True):
                     if not isinstance(part, Rows):
                         self._learn(part_name, part, sighting)
         else:
             self._learn_leaf(own, value, sighting)
+            if isinstance(value, Opaque) or (own.role is Role.OPAQUE and is_data(value)):
+                own.opaque = own.with_value(value)
 
     def _learn_leaf(self, own: Field, value: Description, sighting: _Sighting) -> None:
         if isinstance(value, Integer | Opaque):
@@ -303,6 +327,8 @@ class Layout:
     def _settle(self, own: Field) -> None:
         is_container = not own.kinds.isdisjoint((*_LISTS, set, frozenset)) or not own.values
         own.role = self._of_container(own) if is_container else self._of_constants(own)
+        for constant in filter(is_data, own.values) if own.role is Role.OPAQUE else ():
+            own.opaque = own.with_value(constant)
 
     def _of_container(self, own: Field) -> Role:
         for role in (Role.OPAQUE, Role.TEXT, Role.INTEGER):
@@ -362,7 +388,8 @@ def _signature(own: Field) -> object:
     """All of a field that the shapes depend on."""
     options = len(own.values) if own.role in (Role.SERVER, Role.CHOICE) else None
     forms = own.forms if own.role is Role.ROWS else None
-    return own.role, options, forms, own.is_sorted and own.role is Role.SUBSET
+    opaque = own.opaque if own.role is Role.OPAQUE else None
+    return own.role, options, forms, opaque, own.is_sorted and own.role is Role.SUBSET
 
 
 def _is_dict(value: Compound | Subset) -> bool:

@@ -15,6 +15,7 @@ from model_check.proof.adapter.layout import (
     Layout,
     Role,
     as_form,
+    is_data,
     is_list,
     labels_of,
     resolved,
@@ -167,10 +168,12 @@ class _Generaliser:
         return Shape(description, (*self._leaves,), (*self._tables,), domain, signature)
 
     def _with_frozen(self, value: Description, address: Address) -> Description:
-        if not isinstance(value, Compound):
+        if not isinstance(value, Compound | Opaque):
             return value
-        parts = (self._with_frozen(it, (*address, place)) for place, it in enumerate(value.parts))
         is_frozen = value.is_frozen or any(address[: len(it)] == it for it in self._frozen)
+        if isinstance(value, Opaque):
+            return replace(value, is_frozen=is_frozen)
+        parts = (self._with_frozen(it, (*address, place)) for place, it in enumerate(value.parts))
         return replace(value, parts=tuple(parts), is_frozen=is_frozen)
 
     def _unknown(self, place: _Place, term: Sym, suffix: str = "") -> Sym:
@@ -183,10 +186,9 @@ class _Generaliser:
         if isinstance(value, Reference):
             return self._of_reference(value, place)
         own = self._layout.field_of(place.field, value)
-        if isinstance(value, Opaque) or (own.role is Role.OPAQUE and _is_data(value)):
+        if isinstance(value, Opaque) or (own.role is Role.OPAQUE and is_data(value)):
             self._collapsed[place.address] = Role.OPAQUE
-            kinds = own.kinds - {type(None)}
-            return Opaque(kinds.pop() if len(kinds) == 1 else None, own.example)
+            return replace(own.with_value(value), is_frozen=getattr(value, "is_frozen", False))
         if isinstance(value, Subset) or (own.role is Role.SUBSET and isinstance(value, Compound)):
             return self._of_subset(value, own, place)
         if isinstance(value, Compound):
@@ -361,11 +363,6 @@ class _Generaliser:
 def _symbol(name: str) -> str:
     """A name that SMT-LIB can quote."""
     return name.replace("|", "/").replace("\\", "/").encode("ascii", "namereplace").decode()
-
-
-def _is_data(value: Description) -> bool:
-    """Whether a value at a field that is not followed is opaque. A None stays known."""
-    return kind_of(value) is not type(None) and not isinstance(value, OneOf)
 
 
 def _recoded(value: Description, codes: dict[Constant, Sym]) -> Sym:

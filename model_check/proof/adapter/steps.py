@@ -12,6 +12,7 @@ from model_check.proof.symbolic.formulas import within
 from model_check.proof.symbolic.heap import copy_described, described, element_of, items_of
 from model_check.proof.symbolic.lists import SymbolicList
 from model_check.proof.symbolic.scalars import decided, index_term
+from model_check.proof.symbolic.unordered_lists import in_one_order
 
 
 class SentMessage(NamedTuple):
@@ -63,7 +64,8 @@ def started(subject: Subject, node: int) -> Description:
 
 def take_step(subject: Subject, server: Any, event: str, *arguments: object) -> StepResult:
     """Take a step on the current path."""
-    messages, outputs = outputs_of(subject, server, event, *arguments)
+    returned, outputs = outputs_of(subject, server, event, *arguments)
+    messages = in_one_order(returned)  # the network keeps no order
     if type(messages) not in (list, SymbolicList):
         RUN.refuse(f"the result of `{event}`", "It must be the list of the messages that are sent.")
     sent = []
@@ -82,7 +84,7 @@ def take_step(subject: Subject, server: Any, event: str, *arguments: object) -> 
         restored=(index_term(restored["index"]), index_term(restored["term"]))
         if restored
         else None,
-        reported=copy_described(reported(messages, outputs)),
+        reported=copy_described(reported(returned, outputs)),
     )
 
 

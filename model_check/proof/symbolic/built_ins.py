@@ -18,12 +18,13 @@ from traceback import walk_stack
 from typing import Any, NoReturn
 
 from model_check.proof.interpreter.terms import term_of
-from model_check.proof.symbolic import encodings, operations
+from model_check.proof.symbolic import copies, encodings, operations
 from model_check.proof.symbolic.classes import is_rewritten
-from model_check.proof.symbolic.encodings import REPR, Encoded
+from model_check.proof.symbolic.descriptions import opaque_of
+from model_check.proof.symbolic.encodings import REPR
 from model_check.proof.symbolic.errors import deliberate, real_call, require_genuine
 from model_check.proof.symbolic.execution import RUN
-from model_check.proof.symbolic.heap import is_constant
+from model_check.proof.symbolic.heap import copy_described, is_constant
 from model_check.proof.symbolic.iteration import (
     Generated,
     SymbolicRange,
@@ -43,17 +44,14 @@ from model_check.proof.symbolic.objects import (
     is_value_kind,
 )
 from model_check.proof.symbolic.operations import is_stand_in
-from model_check.proof.symbolic.scalars import (
-    Choice,
-    Number,
-    any_integer,
-    decided,
-    index_term,
-    number,
-    term_from,
-)
-from model_check.proof.symbolic.stand_ins import Unknown, may_raise
+from model_check.proof.symbolic.orders import require_order
+from model_check.proof.symbolic.scalars import Choice, decided, index_term, number, term_from
+from model_check.proof.symbolic.stand_ins import Store, Unknown
 from model_check.proof.symbolic.subsets import SymbolicSubset, real, undecided
+from model_check.proof.symbolic.unknown_containers import UnknownContainer, View, container
+from model_check.proof.symbolic.unknown_methods import size_of
+from model_check.proof.symbolic.unknowns import converted, with_class
+from model_check.proof.symbolic.unordered_lists import UnorderedList, in_one_order
 
 
 def _length(value: Any) -> Any:
@@ -61,12 +59,12 @@ def _length(value: Any) -> Any:
         return number(value.length)
     if type(value) is SymbolicSubset:
         return value.size()
-    if type(value) is Choice:
-        value = value.decided()
-    if type(value) is Encoded:
-        return any_integer(int(bool(value)))
-    if is_stand_in(value) and type(value) is not Number:
-        return any_integer(0)
+    if type(value) is UnorderedList:
+        return _length(in_one_order(value))
+    if type(value) in (UnknownContainer, View):
+        return (value.owner if type(value) is View else value).size()
+    if is_stand_in(value):
+        return size_of(value)
     if type(getattr(type(value), "__len__", None)) is not types.FunctionType:
         return real_call(len, value)
     count = number(index_term(RUN.models.called(type(value).__len__, value)))
@@ -84,14 +82,12 @@ def _integer(value: Any = 0, *base: Any) -> Any:
         return inner[0]
     if not is_stand_in(value):
         return real_call(int, value, *base)
-    if value.__class__ is not float:
-        may_raise()
-    return any_integer()
+    return converted(int, value, *base)
 
 
 def _rounding(function: Callable[..., Any], value: Any, *digits: Any) -> Any:
     if type(value) is Unknown:
-        return Unknown(float) if digits else any_integer()
+        return converted(function, value, *digits)
     return function(value, *digits)
 
 
@@ -104,7 +100,7 @@ def _is_instance(value: Any, kinds: Any, /) -> bool:
         holds = value.satisfies(lambda it: isinstance(it, kinds), term_of(is_text))
         return RUN.decide(holds)
     if type(value) is Unknown and value.kind is None:
-        return RUN.guess()
+        return _is_instance(with_class(value), kinds)
     if type(value) is Generated:
         answers = {isinstance(each, kinds) for each in _ITERATORS}
         return answers.pop() if len(answers) == 1 else _refuse_class_of_iterator()
@@ -141,8 +137,9 @@ def _is_imitation(value: object) -> bool:
 
 
 def _type(value: Any, *others: Any) -> Any:
-    if others or (type(value) is Unknown and value.kind is None):
+    if others:
         Unknown().refuse()
+    value = with_class(value)
     if type(value) is Generated:
         _refuse_class_of_iterator()
     return value.__class__ if _is_imitation(value) else type(value)
@@ -154,8 +151,6 @@ def _get_attribute(thing: Any, name: Any, *default: Any) -> Any:
         return operations.attributes(thing)
     if not default:
         return operations.attribute(thing, name)
-    if type(thing) is Unknown:
-        return Unknown()
     try:
         return operations.attribute(thing, name)
     except AttributeError as error:
@@ -166,14 +161,12 @@ def _get_attribute(thing: Any, name: Any, *default: Any) -> Any:
 def _is_callable(value: Any) -> bool:
     if type(value) is Choice:
         return RUN.decide(value.satisfies(callable))
-    if type(value) is Unknown and value.kind is None:
-        return RUN.guess()
+    value = with_class(value)
     return not is_stand_in(value) and callable(value)
 
 
 def _has_attribute(thing: Any, name: Any) -> bool:
-    if type(thing) is Unknown and thing.kind is None:
-        return RUN.guess()
+    thing = with_class(thing)
     thing = thing.decided() if type(thing) is Choice else thing
     if is_stand_in(thing) or (_is_imitation(thing) and hasattr(thing, decided(name))):
         return hasattr(thing.__class__, decided(name))
@@ -189,8 +182,6 @@ def _changing(function: Callable[..., Any], thing: Any, name: Any, *value: Any) 
 def _to_sequence(kind: type, values: Any = (), /) -> Any:
     if kind is list and (subset := undecided(values)) is not None and subset.kind is list:
         return subset.converted(list)
-    if kind is list and type(values) is Unknown:
-        return Unknown(list)
     return sequence(operations.spliced(values), kind)
 
 
@@ -199,7 +190,11 @@ def _to_deque(iterable: Any = (), maxlen: Any = None) -> Any:
     if maxlen is not None and number(index_term(maxlen)) < 0:
         raise deliberate(ValueError("maxlen must be non-negative"))
     values = _to_sequence(deque, iterable)
-    return values if maxlen is None else Unknown(deque)
+    if maxlen is None:
+        return values
+    if type(maxlen) is not int or maxlen < 1:
+        RUN.refuse("this `maxlen` of a deque", "Give a positive constant.")
+    return container(opaque_of(copy_described(values)))
 
 
 def _to_set(kind: type, values: Any = (), /) -> Any:
@@ -207,12 +202,14 @@ def _to_set(kind: type, values: Any = (), /) -> Any:
         return kind(values)
     if (subset := undecided(values)) is not None:
         return subset.converted(kind)
-    return Unknown(set) if type(values) is Unknown else RUN.models.to_set(values, kind)
+    if type(values) is UnknownContainer:
+        return values.converted(kind)
+    return RUN.models.to_set(values, kind)
 
 
 def _to_dict(kind: Any, values: Any = (), /, **keywords: Any) -> Any:
-    if type(values) is Unknown:
-        return Unknown(kind)
+    if type(values) is UnknownContainer:
+        return values.refuse() if keywords or kind is not dict else values.converted(dict)
     if kind is dict and not keywords and type(values) is indexed_dict():
         return values.copy()
     if kind is dict and not keywords and (subset := undecided(values)) is not None:
@@ -252,7 +249,7 @@ def _next(iterator: Any, default: Any = operations.MISSING, /) -> Any:
 
 
 def _reversed(values: Any, /) -> Any:
-    values = real(values)
+    values = require_order(real(values))
     kind = type(values)
     if kind is SymbolicRange:
         return RUN.models.generated(reversed(values))
@@ -297,13 +294,13 @@ def _on_classes(function: Callable[..., Any], /, *values: Any) -> Any:
 
 def _shallow_copy(value: Any) -> Any:
     if is_stand_in(value):
-        return value.copy() if type(value) in (SymbolicList, SymbolicSubset) else value
+        return value.copy() if issubclass(type(value), Store) and hasattr(value, "copy") else value
     found = contents(value)
     if found is None or callable(value):
         return value if is_constant(value) or callable(value) else Unknown().refuse()
     if hasattr(type(value), "__copy__") and type(value) not in (deque, defaultdict):
         return RUN.models.called(value.__copy__)
-    encodings.require_no_method(found.kind, encodings.COPY_METHODS)
+    copies.require_no_method(found.kind, copies.COPY_METHODS)
     if is_value_kind(found.kind):
         return assembled(found.kind, found.keys, list(found.values))
     result = blank(found.kind)
@@ -317,7 +314,7 @@ def built_in_models() -> dict[Any, Callable[..., Any]]:
         len: _length,
         int: _integer,
         bool: bool,
-        float: lambda it=0: Unknown(float) if is_stand_in(it) else real_call(float, it),
+        float: lambda it=0: converted(float, it) if is_stand_in(it) else real_call(float, it),
         divmod: _quotient_and_remainder,
         hash: _hash,
         isinstance: _is_instance,

@@ -27,7 +27,7 @@ from typing import Any, NewType, get_origin, is_typeddict
 
 from model_check.proof.symbolic import library, methods, texts
 from model_check.proof.symbolic.classes import is_generated, is_rewritten, prepare_class
-from model_check.proof.symbolic.descriptions import Constant, Rows
+from model_check.proof.symbolic.descriptions import AnyOrder, Constant, Rows
 from model_check.proof.symbolic.encodings import BYTES, Encoded
 from model_check.proof.symbolic.errors import deliberate, real_call
 from model_check.proof.symbolic.execution import RUN
@@ -44,8 +44,9 @@ from model_check.proof.symbolic.operations import (
     key_among,
     wrapped,
 )
+from model_check.proof.symbolic.orders import refuse_order
 from model_check.proof.symbolic.scalars import Choice, decided
-from model_check.proof.symbolic.stand_ins import Unknown
+from model_check.proof.symbolic.unknown_methods import codec_of
 
 _OWN_FOLDER = os.path.dirname(__file__)
 _OBJECT_METHODS = ("__init__", "__init_subclass__", "__getattribute__", "__new__", "__eq__")
@@ -75,6 +76,8 @@ def call_with_items(function: Any, /, *items: Any, **keywords: Any) -> Any:
     """A call with ``*``, whose arguments are `ListStore.items`. Any number of them can only go to
     the ``*`` parameter of a rewritten function."""
     kinds = [*map(type, items)]
+    if AnyOrder in kinds:
+        refuse_order()
     if Rows not in kinds:
         return real_call(function, *items, **keywords)
     is_wrapped = type(function) is partial and function.func in (_modelled, _generator)
@@ -189,9 +192,9 @@ def _of_method(method: Any, owner: Any) -> Any:
     if function := methods.unbound(method):
         return partial(methods.on_container, function, owner)
     if isinstance(owner, str) and name in ("format", "join"):
-        return partial(_joined if name == "join" else _formatted, owner)
+        return partial(texts.joined if name == "join" else _formatted, owner)
     if name == "encode" and type(owner) is str and owner in RUN.sampled_texts:
-        return lambda *_, **__: Encoded(BYTES, Constant(owner))
+        return partial(_encoded_command, owner)
     if isinstance(owner, str | bytes | int | float | re.Pattern) and name != "format_map":
         return partial(library.on_known_values, method)
     return _of_object(method, owner) if name in _OBJECT_METHODS else _refuse(method)
@@ -209,22 +212,18 @@ def _of_object(method: Any, owner: Any) -> Any:
     return method
 
 
+def _encoded_command(command: str, /, *codec: Any, **options: Any) -> Encoded:
+    """In a random run, a command is encoded as the unknown that it stands for would be."""
+    codec_of(*codec, **options)
+    return Encoded(BYTES, Constant(command))
+
+
 def _formatted(template: str, /, *values: Any, **named: Any) -> Any:
     def make(*own: Any) -> str:
         positional, others = own[: len(values)], own[len(values) :]
         return template.format(*positional, **dict(zip(named, others, strict=True)))
 
     return texts.text_from(make, *values, *named.values())
-
-
-def _joined(separator: str, parts: Any) -> Any:
-    if type(parts) is Unknown:
-        return Unknown(str)
-    values = RUN.models.to_list(parts)
-    if not values.is_known:
-        texts.require_strings(values.items)
-        return Unknown(str)
-    return texts.text_from(lambda *own: separator.join(own), *values)
 
 
 def _cached(function: Any, /, *arguments: Any, **keywords: Any) -> Any:

@@ -4,6 +4,7 @@ With these, a path of the symbolic run is replayed by the code as it was written
 nothing of the data that the run does not follow, so `Choices` supplies that.
 """
 
+from collections import defaultdict
 from collections.abc import Callable, Iterator
 from functools import partial
 from typing import Any
@@ -13,6 +14,7 @@ from model_check.proof.symbolic import encodings
 from model_check.proof.symbolic.counterparts import counterpart_of
 from model_check.proof.symbolic.descriptions import (
     Address,
+    AnyOrder,
     Compound,
     Constant,
     Description,
@@ -24,6 +26,7 @@ from model_check.proof.symbolic.descriptions import (
     Subset,
     text_of_code,
 )
+from model_check.proof.symbolic.domains import COLLECTIONS
 from model_check.proof.symbolic.example import Example, within_limit
 from model_check.proof.symbolic.heap import Encoding
 from model_check.proof.symbolic.matching import matches
@@ -41,7 +44,9 @@ class Choices:
         """A value for data whose content is not followed."""
         if value.example:
             return ConcreteValues(Example()).make(value.example)
-        return (value.kind or int)()
+        if value.kind in COLLECTIONS:
+            return defaultdict(value.default) if value.kind is defaultdict else value.kind()
+        return value.values.usual_samples()[-1] if value.values.is_typed else 0
 
     def ordered(self, keys: list[Any]) -> list[Any]:
         """The keys of a container whose order is not followed."""
@@ -104,7 +109,7 @@ class ConcreteValues:
 
     def _compound(self, value: Compound, address: Address) -> Any:
         if isinstance(value.kind, Encoding):
-            return encodings.ENCODERS[value.kind](self.make(value.parts[0], (*address, 0)))
+            return encodings.encoder(value.kind)(self.make(value.parts[0], (*address, 0)))
         if value.kind is indexed_dict():
             first, rows, *_ = self._parts(value, address)
             self._objects[address] = dict(enumerate(rows, first))
@@ -123,6 +128,8 @@ class ConcreteValues:
         for place, part in enumerate(value.parts):
             if isinstance(part, Rows):
                 yield from self._elements(part, (*address, place))
+            elif isinstance(part, Compound) and part.kind is AnyOrder:
+                yield from self._choices.ordered([*self._parts(part, (*address, place))])
             else:
                 yield self.make(part, (*address, place))
 

@@ -1,37 +1,44 @@
-"""Stands in for encoded values, and models copying.
+"""Stands in for encoded values, and models the encoders and decoders of Python's library.
 
-``json.dumps(message)`` gives an `Encoded` that keeps a description of the message, and
-``json.loads`` of that builds a copy. So the proof trusts that decoding undoes encoding. JSON's own
-changes are modelled: tuples become lists, and keys become strings.
+``json.dumps(message)`` gives an `Encoded` that keeps a description of what ``json.loads`` would
+make of it: tuples are lists, and keys are strings. A decoder builds that value only if it undoes
+the encoder for all values of the description. Otherwise its result is unknown, or it is refused.
 """
 
+import ast
 import base64
-import codecs
-import dataclasses
 import json
 import pickle
-from collections import deque
 from collections.abc import Callable
-from typing import Any
+from dataclasses import replace
+from functools import partial
+from types import NoneType
+from typing import Any, NoReturn
 
 from model_check.proof.interpreter.terms import term_of
+from model_check.proof.symbolic import copies
 from model_check.proof.symbolic.descriptions import (
     ATOMS,
+    AnyOrder,
     Compound,
     Constant,
     Description,
-    Integer,
     OneOf,
+    Opaque,
     Rows,
     Subset,
     code_of,
+    domain_of,
     with_codes,
     within_description,
 )
+from model_check.proof.symbolic.domains import ANY_TEXT, NOTHING, NUMBERS
 from model_check.proof.symbolic.errors import deliberate, real_call
 from model_check.proof.symbolic.execution import RUN
-from model_check.proof.symbolic.heap import Describer, Encoding, built, copy_described
-from model_check.proof.symbolic.objects import Attribute, indexed_dict, is_value_kind
+from model_check.proof.symbolic.heap import Encoding, built, copy_described, is_constant
+from model_check.proof.symbolic.lengths import note_least_length
+from model_check.proof.symbolic.objects import Attribute, indexed_dict
+from model_check.proof.symbolic.orders import has_order
 from model_check.proof.symbolic.sameness import are_same, may_be_same
 from model_check.proof.symbolic.stand_ins import (
     ARITHMETIC,
@@ -41,7 +48,10 @@ from model_check.proof.symbolic.stand_ins import (
     Unknown,
     define,
     may_be_too_long,
+    remembered,
 )
+from model_check.proof.symbolic.unknown_methods import call_method, codec_of
+from model_check.proof.symbolic.unknowns import arguments_of, by_samples, refuse, sampled
 
 JSON = Encoding("json", str)
 PICKLE = Encoding("pickle", bytes)
@@ -49,29 +59,37 @@ REPR = Encoding("repr", str)
 BASE64 = Encoding("base64", bytes)
 HEX = Encoding("hex", str)
 BYTES = Encoding("str.encode", bytes)
+"""UTF-8."""
 TEXT = Encoding("bytes.decode", str)
+"""Latin-1, which gives a character for each byte."""
 
-ENCODERS: dict[Encoding, Callable[[Any], Any]] = {
-    JSON: json.dumps,
-    PICKLE: pickle.dumps,
-    REPR: repr,
-    BASE64: base64.b64encode,
-    HEX: bytes.hex,
-    BYTES: str.encode,
-    TEXT: lambda data: data.decode("latin-1"),
+_ENCODERS: dict[str, Callable[..., Any]] = {
+    JSON.name: json.dumps,
+    PICKLE.name: pickle.dumps,
+    REPR.name: repr,
+    BASE64.name: base64.b64encode,
+    HEX.name: bytes.hex,
+    BYTES.name: str.encode,
+    TEXT.name: lambda data: data.decode("latin-1"),
 }
-COPY_METHODS = ("__reduce__", "__reduce_ex__", "__getnewargs__", "__getstate__", "__setstate__")
-"""The methods by which a class says how its instances are copied and pickled."""
+_JSON_DEFAULTS = {"ensure_ascii": True, "indent": None, "separators": None}
+_JSON_SCALARS = frozenset({NoneType, str, *NUMBERS})
+
+
+def encoder(encoding: Encoding) -> Callable[[Any], Any]:
+    """The real function that makes an encoding."""
+    return partial(_ENCODERS[encoding.name], **dict(encoding.options))
 
 
 class Encoded(StandIn):
     """A string, or bytes, that only its decoder looks into."""
 
-    __slots__ = ("content", "encoding")
+    __slots__ = ("content", "encoding", "identity")
 
     def __init__(self, encoding: Encoding, content: Description) -> None:
         self.encoding = encoding
         self.content = content
+        self.identity = object()
 
     def description(self) -> Compound:
         """A `Compound` whose kind is the encoding."""
@@ -81,232 +99,294 @@ class Encoded(StandIn):
     def __class__(self) -> type:
         return self.encoding.kind
 
-    def refuse(self, *_: object) -> Any:
+    def as_unknown(self) -> Unknown:
+        """An `Unknown` for its text."""
+        text = Unknown.of(domain_of(self.description()), self.identity)
+        if not _may_be_empty(self.description()):
+            note_least_length(text, 1)
+        return text
+
+    def refuse(self, *_: object) -> NoReturn:
         """Refuse an operation that needs the text."""
-        Unknown().refuse()
+        refuse()
 
     def __bool__(self) -> bool:
-        return bool(built(self.content)) if self.encoding in (BYTES, TEXT, HEX, BASE64) else True
+        return not _may_be_empty(self.description()) or bool(built(self.content))
 
     def __eq__(self, other: object) -> bool:
-        if type(other) is str and self.encoding is JSON:
-            try:
-                content = copy_described(json.loads(other))
-            except ValueError:
-                return False
-            return self == Encoded(JSON, content) and RUN.guess()  # the spaces may differ
-        if type(other) is Encoded:
-            RUN.assumptions["Equal values are encoded as equal texts."] = None
-            both = self.description(), other.description()
-            surely, possibly = are_same(*both), may_be_same(*both)
-            if RUN.decide(surely):
-                return True
-            return possibly is not surely and RUN.decide(possibly) and RUN.guess()
-        return (type(other) is Unknown or isinstance(other, self.encoding.kind)) and RUN.guess()
+        if type(other) is str and self.encoding.name == JSON.name:
+            content = _content_of_json(other, self.encoding)
+            return content is not None and self == Encoded(self.encoding, content)
+        if type(other) is not Encoded or other.encoding != self.encoding:
+            return bool(self.as_unknown() == other)
+        guess = partial(remembered, ("eq", frozenset({self.identity, other.identity})), RUN.guess)
+        if self is other:
+            return True
+        both = self.description(), other.description()
+        if not all(map(_determines_text, both)):
+            return guess()
+        surely, possibly = are_same(*both), may_be_same(*both)
+        return RUN.decide(surely) or (possibly is not surely and RUN.decide(possibly) and guess())
 
     def __ne__(self, other: object) -> bool:
         return not self == other
 
     def __getattr__(self, name: str) -> Any:
+        if name.startswith("__"):
+            raise AttributeError(name)
         real_call(getattr, self.encoding.kind, name)
         return RUN.models.method_of_text(self, name)
 
-    __hash__ = StandIn.__hash__
+    __hash__ = Unknown.__hash__
+
+
+def _may_be_empty(value: Description) -> bool:
+    if not isinstance(value, Compound):
+        return True
+    return value.kind in (BYTES, TEXT, HEX, BASE64) and _may_be_empty(value.parts[0])
+
+
+def _determines_text(value: Description) -> bool:
+    """Whether equal descriptions give equal texts. A pickle also shows which strings are one."""
+    names = (getattr(getattr(it, "kind", None), "name", "") for it in within_description(value))
+    return PICKLE.name not in names and has_order(value)
+
+
+def _content_of_json(text: str, encoding: Encoding) -> Description | None:
+    """The value that an encoder makes this text of; None if there is none."""
+    try:
+        value = json.loads(text)
+    except ValueError:
+        return None
+    return copy_described(value) if encoder(encoding)(value) == text else None
 
 
 def _on_unknown(name: str) -> Callable[..., Any]:
-    return lambda self, *others: getattr(Unknown(self.__class__), f"__{name}__")(*others)
+    return lambda self, *others: getattr(self.as_unknown(), f"__{name}__")(*others)
 
 
-define(Encoded, (*ARITHMETIC, "radd", *ORDERINGS, "getitem", "contains", "iter"), _on_unknown)
+_OPERATORS = (*ARITHMETIC, *(f"r{name}" for name in ARITHMETIC), *ORDERINGS)
+define(Encoded, (*_OPERATORS, "getitem", "contains", "iter", "len"), _on_unknown)
 Store.classes["encoded"] = Encoded
 
 
 def written(encoding: Encoding, content: Description) -> Encoded:
     """An encoding that writes out the digits of numbers."""
-    if any(isinstance(each, Integer) for each in within_description(content)):
-        may_be_too_long()
+    may_be_too_long(content)
     return Encoded(encoding, content)
 
 
-def decoded(value: object, *encodings: Encoding) -> Any:
-    """A copy of what was encoded in one of these ways; None if ``value`` is something else."""
-    if type(value) is Encoded and value.encoding in encodings:
-        if value.encoding in (JSON, PICKLE, REPR):
-            name = value.encoding.name
-            RUN.assumptions[f"Decoding gives a copy of what was encoded with `{name}`."] = None
+def decoded(value: object, encoding: Encoding) -> Any:
+    """A copy of what was encoded in this way, in a tuple; None if ``value`` is something else."""
+    if type(value) is Encoded and value.encoding.name == encoding.name:
         return (built(value.content),)
     return None
 
 
+def _decoded_or_real(encoding: Encoding, function: Callable[[Any], Any], text: Any) -> Any:
+    if inner := decoded(text, encoding):
+        return inner[0]
+    if type(text) not in (str, bytes) or encoding is PICKLE:
+        _refuse_text(function)
+    return built(copy_described(real_call(function, text)))
+
+
+def _refuse_text(function: Callable[..., Any]) -> NoReturn:
+    RUN.refuse(
+        f"`{function.__name__}` of a text that the proof has not seen made by its encoder",
+        "Encode with `json` or `pickle`; or with `repr`, if all classes are dataclasses without "
+        "`__post_init__` and hidden fields. Decode bytes with the codec that has encoded them.",
+    )
+
+
+# --- strings and bytes ---------------------------------------------------------------------------
+
+
 def convert_text(value: Any, name: str, *arguments: object, **keywords: object) -> Any:
     """Call a method of a string, or of bytes, that is a stand-in."""
-    if name in ("encode", "decode") and not _keeps_text(value, *arguments, **keywords):
-        return Unknown(value.__class__).call_method(name, *arguments, **keywords)
-    undone = {"encode": TEXT, "decode": BYTES}.get(name)
-    inner = decoded(value, undone) if undone else None
-    if inner:
-        return inner[0]
-    encoding = {"encode": BYTES, "decode": TEXT, "hex": HEX}.get(name)
-    if encoding:
-        return Encoded(encoding, value.description())
-    return Unknown(value.__class__).call_method(name, *arguments, **keywords)
+    if name == "hex" and not (arguments or keywords):
+        return Encoded(HEX, value.description())
+    if name in ("encode", "decode"):
+        codec, errors = codec_of(*arguments, **keywords)
+        is_ascii = domain_of(value.description()).is_ascii  # all these codecs agree on such a text
+        undone, done = (TEXT, BYTES) if name == "encode" else (BYTES, TEXT)
+        codecs = {BYTES: "utf-8", TEXT: "iso8859-1"}
+        if (is_ascii or codec == codecs[undone]) and (inner := decoded(value, undone)):
+            return inner[0]
+        if done is BYTES and codec == "utf-8" and errors == "strict" and _may_have_surrogate(value):
+            sampled("encode", str.encode, arguments_of([value]))
+        is_exact = done is TEXT or errors == "strict" or not _may_have_surrogate(value)
+        if is_ascii or (codec == codecs[done] and is_exact):
+            return Encoded(done, value.description())
+    return call_method(value, name, *arguments, **keywords)
 
 
-def _keeps_text(value: Any, encoding: object = "utf-8", errors: object = "strict") -> bool:
-    """Whether a codec gives back what it is given. Only UTF-8 does so for any command."""
-    if type(encoding) is not str or errors != "strict":
-        return False
-    name = codecs.lookup(encoding).name
-    inner = value.description()
-    while isinstance(inner, Compound) and inner.kind in (BYTES, TEXT):
-        (inner,) = inner.parts
-    is_encoded = isinstance(inner, Compound)
-    return name == "utf-8" or (is_encoded and name in ("ascii", "iso8859-1"))
+def _may_have_surrogate(text: Any) -> bool:
+    """Whether UTF-8 may lack a character of a text. `repr` escapes those."""
+    is_safe = type(text) is Encoded and text.encoding in (REPR, TEXT)
+    return not is_safe and not domain_of(text.description()).is_ascii
 
 
-# --- copies --------------------------------------------------------------------------------------
+def to_base64(data: Any, /) -> Any:
+    """`base64.b64encode`."""
+    if issubclass(type(data), StandIn) and data.__class__ is bytes:
+        return Encoded(BASE64, data.description())
+    if is_constant(data):
+        return real_call(base64.b64encode, data)
+    return by_samples("b64encode", base64.b64encode, data)
 
 
-def copy_of(value: object, methods: tuple[str, ...] = ()) -> Description:
-    """The description of a deep copy, in which no class has one of these methods of its own."""
-    describer = Describer(is_copy=True)
-    copy = describer.describe(value)
-    mutable = [id(each) for each in describer.mutable]
-    if methods and len(set(mutable)) < len(mutable):
-        RUN.refuse("a copy of objects that share a part", "Copy the parts one by one.")
-    for kind in {each.kind for each in within_description(copy) if isinstance(each, Compound)}:
-        require_no_method(kind, methods)
-    return copy
+def from_base64(text: Any, /) -> Any:
+    """`base64.b64decode`."""
+    (text,) = decoded(text, TEXT) or (text,)
+    return _decoded_or_real(BASE64, base64.b64decode, text)
 
 
-def require_no_method(kind: Any, methods: tuple[str, ...]) -> None:
-    """Refuse to copy an instance of a class that says itself how that is done."""
-    for name in methods:
-        code = getattr(getattr(kind, name, None), "__code__", None)
-        if code and code.co_filename in RUN.files:
-            RUN.refuse(
-                f"a copy of a {kind.__qualname__}, which defines {name}",
-                "Build the copy with the class's constructor.",
-            )
+def from_hex(text: Any, /) -> Any:
+    """`bytes.fromhex`."""
+    return _decoded_or_real(HEX, bytes.fromhex, text)
 
 
-def deep_copy(value: object, memo: object = None) -> Any:
-    """`copy.deepcopy`."""
-    return built(copy_of(value, (*COPY_METHODS, "__deepcopy__")))
+# --- pickle and repr -----------------------------------------------------------------------------
 
 
-def pickled(value: object, *_: object, **__: object) -> Encoded:
+def pickled(value: object, /, protocol: object = None) -> Encoded:
     """`pickle.dumps`."""
-    return Encoded(PICKLE, copy_of(value, COPY_METHODS))
+    if protocol is not None and not (type(protocol) is int and protocol in (-1, 4, 5)):
+        RUN.refuse("this protocol of `pickle`", "Use the default.")
+    return Encoded(PICKLE, copies.pickled_copy(value))
 
 
-def _transformed(value: Description, change: Callable[[Description], Description]) -> Description:
-    """A description in which each part is changed, inner ones first, but not within encodings."""
-    if isinstance(value, Rows):
-        forms = tuple(_transformed(each, change) for each in value.forms)
-        return dataclasses.replace(value, forms=forms)
-    if isinstance(value, Compound | Subset) and not isinstance(value.kind, Encoding):
-        parts = tuple(_transformed(each, change) for each in value.parts)
-        value = dataclasses.replace(value, parts=parts)
-    return change(value)
+def unpickled(data: Any, /) -> Any:
+    """`pickle.loads`."""
+    return _decoded_or_real(PICKLE, pickle.loads, data)
 
 
-def fields_as(kind: type) -> Callable[[object], Any]:
-    """`dataclasses.asdict` or `dataclasses.astuple`, for ``dict`` or ``tuple``."""
+def evaluated(text: Any, scope: Any = None, /) -> Any:
+    """`eval`."""
+    if type(text) is not Encoded or text.encoding is not REPR:
+        _refuse_text(eval)
+    if scope is not None and type(scope) is not dict:
+        refuse()
+    copies.require_names(text.content, scope)
+    return built(text.content)
 
-    def change(value: Description) -> Description:
-        if not (isinstance(value, Compound) and dataclasses.is_dataclass(value.kind)):
-            return value
-        names = tuple(each.name for each in dataclasses.fields(value.kind))
-        parts = dict(zip(value.keys, value.parts, strict=True))
-        if not parts.keys() >= {*names}:
-            RUN.refuse("a dataclass that computes one of its fields", "Build the dict by hand.")
-        return Compound(kind, names if kind is dict else (), tuple(parts[it] for it in names))
 
-    def convert(value: object) -> Any:
-        if not dataclasses.is_dataclass(value):
-            raise deliberate(TypeError("it must be called on an instance of a dataclass"))
-        return built(_transformed(copy_of(value, ("__deepcopy__",)), change))
-
-    return convert
+def literal(text: Any, /) -> Any:
+    """`ast.literal_eval`."""
+    if type(text) is Encoded and text.encoding is REPR:
+        copies.require_literal(text.content)
+    return _decoded_or_real(REPR, ast.literal_eval, text)
 
 
 # --- JSON ----------------------------------------------------------------------------------------
 
 
-def as_json(value: object, *, sorts_keys: bool) -> Encoded:
-    """`json.dumps` of a value that needs no ``default``."""
-
-    def change(part: Description) -> Description:
-        match part:
-            case Constant():
-                return _json_constant(part)
-            case OneOf():
-                options = with_codes(_json_constant(it) for _, it in part.options)
-                code = part.mapped(lambda it: term_of(code_of(_json_constant(it))), part.code)
-                return OneOf(code, options, part.may_be_text)
-            case Compound() | Subset():
-                return _json_container(part, sorts_keys)
-            case _:
-                return part
-
-    return written(JSON, _transformed(copy_of(value), change))
+def to_json(value: Any, /, *, default: Any = None, sort_keys: Any = False, **options: Any) -> Any:
+    """`json.dumps`."""
+    if not options.keys() <= _JSON_DEFAULTS.keys() or not _keeps_json(options):
+        RUN.refuse("this option of `json.dumps`", "Use `default`, or convert the value first.")
+    own = tuple(sorted(each for each in options.items() if each[1] != _JSON_DEFAULTS[each[0]]))
+    plain = value if default is None else RUN.models.with_default(value, default)
+    content = _Json(sorts_keys=bool(sort_keys)).of(copy_described(plain), is_there=True)
+    return written(replace(JSON, options=own) if own else JSON, content)
 
 
-def _json_constant(constant: Constant) -> Constant:
-    value = json.loads(real_call(json.dumps, constant.value))
-    if type(value) not in ATOMS:
-        RUN.refuse(f"a {type(constant.value).__name__} in JSON", "Encode its name instead.")
-    return Constant(value)
-
-
-def _json_container(part: Compound | Subset, sorts_keys: bool) -> Description:
-    kind = part.kind
-    if kind is indexed_dict():
-        RUN.refuse("a log in a dict as JSON", "Encode the list of its values.")
-    if isinstance(kind, Encoding) and kind.kind is str:
-        return part
-    if isinstance(kind, type) and issubclass(kind, list | tuple):
-        return dataclasses.replace(part, kind=list)
-    if not (isinstance(kind, type) and issubclass(kind, dict)):
-        raise deliberate(
-            TypeError(
-                f"Object of type {getattr(kind, '__name__', 'bytes')} is not JSON serializable"
-            )
-        )
-    places = {key: place for place, key in enumerate(part.keys) if type(key) is not Attribute}
-    places = json.loads(real_call(json.dumps, places, sort_keys=sorts_keys))
-    parts = tuple(part.parts[place] for place in places.values())
-    if isinstance(part, Subset):
-        return Subset(dict, (*places,), tuple(part.has[it] for it in places.values()), parts)
-    return Compound(dict, (*places,), parts)
-
-
-# --- repr ----------------------------------------------------------------------------------------
-
-
-def is_rebuilt_from_repr(value: Description) -> bool:
-    """Whether evaluating the `repr` of a value gives a copy of it, if that raises nothing."""
-    for part in within_description(value):
-        if isinstance(part, Compound) and not _shows_all(part):
-            return False
-        if isinstance(part, Constant) and type(part.value) not in ATOMS:
-            return False
-    return True
-
-
-def _shows_all(part: Compound) -> bool:
-    kind = part.kind
-    if isinstance(kind, Encoding) or kind in (list, tuple, dict, set, frozenset, deque):
-        return True
-    own = (getattr(getattr(kind, name, None), "__code__", None) for name in _CONSTRUCTING)
-    if not isinstance(kind, type) or any(it and it.co_filename in RUN.files for it in own):
+def _keeps_json(options: dict[str, Any]) -> bool:
+    """Whether the text is JSON with these options."""
+    if not is_constant((*options.values(),)) or type(options.get("ensure_ascii", True)) is not bool:
         return False
-    if not dataclasses.is_dataclass(kind):
-        return is_value_kind(kind) and hasattr(kind, "_fields")
-    shown = [each.name for each in dataclasses.fields(kind) if each.repr and each.init]
-    return "__repr__" in vars(kind) and {*shown} == {*part.keys}
+    sample = {"a": [1, 2], "b": None}
+    try:
+        text = json.dumps(sample, **options)
+        return text.isascii() and json.loads(text) == sample
+    except TypeError, ValueError:
+        return False
 
 
-_CONSTRUCTING = ("__init__", "__new__", "__post_init__", "__repr__", "__setattr__")
+def from_json(text: Any, /, *, object_hook: Any = None) -> Any:
+    """`json.loads`."""
+    (inner,) = decoded(text, BYTES) or (None,)
+    is_of_json = type(inner) is Encoded and inner.encoding.name == JSON.name
+    value = _decoded_or_real(JSON, json.loads, inner if is_of_json else text)
+    return value if object_hook is None else RUN.models.with_object_hook(value, object_hook)
+
+
+class _Json:
+    """Describes what comes back from JSON."""
+
+    def __init__(self, *, sorts_keys: bool) -> None:
+        self._sorts_keys = sorts_keys
+
+    def of(self, value: Description, *, is_there: bool) -> Description:
+        """``is_there`` says whether the value is certain to be a part of what is encoded."""
+        match value:
+            case Constant():
+                return self._constant(value, is_there)
+            case OneOf():
+                new = {option: self._constant(option, False) for _, option in value.options}
+                code = value.mapped(lambda it: term_of(code_of(new[it])), value.code)
+                return OneOf(code, with_codes(new.values()), value.may_be_text)
+            case Rows():
+                forms = tuple(self.of(each, is_there=False) for each in value.forms)
+                return replace(value, forms=forms)
+            case Opaque():
+                return self._opaque(value, is_there)
+            case Compound() | Subset():
+                return self._container(value, is_there)
+            case _:
+                return value
+
+    def _fail(self, what: str, is_there: bool) -> NoReturn:
+        if is_there:
+            raise deliberate(TypeError(f"Object of type {what} is not JSON serializable"))
+        RUN.refuse(f"JSON of a value that may have a {what}", "Convert that first.")
+
+    def _constant(self, constant: Constant, is_there: bool) -> Constant:
+        if not (type(constant.value) in ATOMS or isinstance(constant.value, int | float | str)):
+            self._fail(type(constant.value).__name__, is_there and is_constant(constant.value))
+        try:
+            return Constant(json.loads(json.dumps(constant.value)))
+        except TypeError:
+            self._fail(type(constant.value).__name__, is_there)
+
+    def _opaque(self, value: Opaque, is_there: bool) -> Opaque:
+        kind = value.kind
+        if kind is not None and not issubclass(kind, (list, tuple, dict, *_JSON_SCALARS)):
+            self._fail(kind.__name__, is_there)
+        is_sortable = len(value.keys.kinds) < 2 or not self._sorts_keys
+        if not (value.values.kinds | value.keys.kinds <= _JSON_SCALARS and is_sortable):
+            self._fail("part of another class than JSON has", False)
+        if kind is None or kind in _JSON_SCALARS:
+            return value
+        keys = replace(ANY_TEXT, is_ascii=value.keys.is_ascii) if value.keys.kinds else NOTHING
+        return replace(
+            value, kind=dict if issubclass(kind, dict) else list, keys=keys, default=None
+        )
+
+    def _container(self, value: Compound | Subset, is_there: bool) -> Description:
+        kind = value.kind
+        if kind is indexed_dict():
+            RUN.refuse("a log in a dict as JSON", "Encode the list of its values.")
+        if isinstance(kind, Encoding):
+            return value if kind.kind is str else self._fail("bytes", is_there)
+        if not (isinstance(kind, type) and issubclass(kind, list | tuple | dict)):
+            self._fail(getattr(kind, "__name__", "function"), is_there)
+        copies.require_no_method(kind, ("__iter__", "items"))
+        is_whole = is_there and isinstance(value, Compound)
+        if not issubclass(kind, dict):
+            if isinstance(value, Subset):
+                return value
+            parts = tuple(self.of(each, is_there=is_whole) for each in value.parts)
+            return Compound(AnyOrder if kind is AnyOrder else list, (), parts)
+        places = {key: place for place, key in enumerate(value.keys) if type(key) is not Attribute}
+        try:
+            named = json.loads(json.dumps(places, sort_keys=self._sorts_keys))
+        except TypeError:
+            self._fail("key", is_whole)
+        if len(named) < len(places):
+            RUN.refuse("a dict with two keys that are the same in JSON", "Use only strings.")
+        parts = tuple(self.of(value.parts[place], is_there=is_whole) for place in named.values())
+        if isinstance(value, Subset):
+            return Subset(dict, (*named,), tuple(value.has[it] for it in named.values()), parts)
+        return Compound(dict, (*named,), parts)

@@ -19,6 +19,7 @@ from functools import partial, wraps
 from typing import Any, Protocol
 
 from model_check.proof.interpreter.terms import Sym, SymFunction
+from model_check.proof.symbolic.domains import domain_of_constant
 from model_check.proof.symbolic.errors import deliberate, real_call
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.formulas import unknowns_in
@@ -176,7 +177,11 @@ def _unknown(kind: type) -> Any:
 
 def _like_a_call(function: Callable[..., Any], /, *arguments: Any, **keywords: Any) -> Any:
     """Any value of the class that a function returns."""
-    return _unknown(type(_checked(function, *arguments, **keywords)))
+    result = _checked(function, *arguments, **keywords)
+    if type(result) is datetime.datetime or function is secrets.token_hex:
+        RUN.assumptions[_ASSUMPTION] = None
+        return Unknown.of(domain_of_constant(result))  # it has a time zone or not; it is ASCII
+    return _unknown(type(result))
 
 
 def _checked(function: Callable[..., Any], /, *arguments: Any, **keywords: Any) -> Any:

@@ -21,7 +21,7 @@ from traceback import walk_tb
 from types import CodeType
 from typing import Any
 
-from model_check.proof.symbolic.execution import RUN, ArbitraryError, Interruption
+from model_check.proof.symbolic.execution import RUN, Interruption
 
 _PACKAGE = __name__.rpartition(".")[0]
 _PROVER_FOLDER = os.path.dirname(os.path.dirname(__file__)) + os.sep
@@ -56,7 +56,7 @@ def accepted[E: BaseException](error: E) -> E:
 
 def require_genuine(error: BaseException, *, is_in_model: bool = False) -> None:
     """Refuse an exception that Python might not raise. A model that catches one must call this."""
-    is_exempt = isinstance(error, Interruption | ArbitraryError | KeyboardInterrupt | GeneratorExit)
+    is_exempt = isinstance(error, Interruption | KeyboardInterrupt | GeneratorExit)
     if is_exempt or _ACCEPTED in vars(error):
         return
     if is_in_model or not _is_genuine(error):

@@ -55,10 +55,6 @@ class StartOver(Interruption):
     """Something was learnt about the code, with which all paths must be explored again."""
 
 
-class ArbitraryError(BaseException):
-    """Stands for any exception that an operation on a value of unknown content may raise."""
-
-
 class Branch(NamedTuple):
     """One of the ways through a part of a path, which were merged."""
 
@@ -139,6 +135,8 @@ class Execution:
         """By id, the objects that exist outside any server. No step may change them."""
         self.frozen: dict[int, object] = {}
         """By id, the objects that stand for an element of a list of unknown length."""
+        self.answers: dict[tuple[Any, ...], Any] = {}
+        """By question, what the path has learnt of values whose content is not followed."""
         self.read_only: set[int] = set()
         """The ids of the objects that are being shown or logged."""
         self.unrestorable: set[int] = set()
@@ -193,6 +191,7 @@ class Execution:
     ) -> list[Path]:
         """All paths of a function, within the current one. ``restore`` undoes its effects."""
         outer = self._search, self.path, self.frozen, self.statements
+        answers = self.answers
         first_made = most_made = self.made
         depth = len(self._conditions)
         search = self._search = _Search([[]])
@@ -204,6 +203,7 @@ class Execution:
                 search.interruption = None
                 self.path = Path()
                 self.frozen = dict(outer[2])
+                self.answers = dict(answers)
                 self.made = first_made
                 if self._take_path(function):
                     found.append(self.path)
@@ -214,6 +214,7 @@ class Execution:
         finally:
             del self._conditions[depth:]
             self._search, self.path, self.frozen, self.statements = outer
+            self.answers = answers
         self.made = most_made
         if search.waiting:
             raise Refused(f"a step with more than {MOST_PATHS:,} paths", _SIMPLIFY, last_place)

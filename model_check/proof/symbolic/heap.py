@@ -6,7 +6,7 @@ An object that is met twice is described once, and referred to by its address: a
 
 import logging
 from collections.abc import Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from enum import Enum
 from functools import reduce
 from types import FunctionType, ModuleType
@@ -27,13 +27,22 @@ from model_check.proof.symbolic.descriptions import (
     Rows,
     Subset,
     concatenated,
+    domain_of,
     with_terms,
 )
+from model_check.proof.symbolic.domains import COLLECTIONS
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.formulas import at
 from model_check.proof.symbolic.objects import assembled, blank, contents, fill, is_value_kind
 from model_check.proof.symbolic.scalars import choice, decided, number
-from model_check.proof.symbolic.stand_ins import ListStore, StandIn, Store, SubsetStore, Unknown
+from model_check.proof.symbolic.stand_ins import (
+    ListStore,
+    StandIn,
+    Store,
+    SubsetStore,
+    Unknown,
+    UnknownStore,
+)
 
 _UNCHANGING = (Enum, type, ModuleType, logging.Logger)
 _DEEPEST = 60
@@ -46,6 +55,17 @@ class Encoding:
     name: str
     kind: type
     """`str` or `bytes`."""
+    options: tuple[tuple[str, Any], ...] = ()
+    """The keywords of the encoder that change its text."""
+
+    def is_ascii(self, value: Compound) -> bool:
+        """Whether the encoded form in a description of this kind has only ASCII characters."""
+        if self.name in ("str.encode", "bytes.decode"):
+            return domain_of(value.parts[0]).is_ascii
+        if self.name == "json":
+            return ("ensure_ascii", False) not in self.options
+        is_number = isinstance(value.parts[0], Integer)
+        return self.name in ("base64", "hex") or (self.name == "repr" and is_number)
 
 
 class Describer:
@@ -87,6 +107,10 @@ class Describer:
             RUN.refuse("objects that are nested without end", "Keep the log in a flat list.")
         if isinstance(thing, SubsetStore):
             return self._of_subset(thing, address)
+        if isinstance(thing, UnknownStore):
+            self._met(thing, UnknownStore, address)
+            is_frozen = id(thing) in RUN.frozen and not self._is_copy
+            return replace(thing.state.opaque, is_frozen=is_frozen)
         found = contents(thing)
         if found is None:
             RUN.refuse(
@@ -179,8 +203,12 @@ class Builder:
                 return self._compound(value, address)
             case OneOf():
                 return choice(value)
+            case Opaque() if value.kind in COLLECTIONS:
+                thing = self.known[address] = Store.classes["unknown"](None)
+                self.refill(thing, value, address)
+                return thing
             case Opaque():
-                self.known[address] = Unknown(value.kind, value.origin)
+                self.known[address] = Unknown.described_by(value)
                 return self.known[address]
             case Reference():
                 return self.known[value.address]
@@ -205,9 +233,11 @@ class Builder:
 
     def refill(self, thing: Any, value: Description, address: Address) -> None:
         """Give a mutable object the parts of a description."""
-        assert isinstance(value, Compound | Subset)
-        values = self._all(value.parts, address)
-        if isinstance(value, Subset):
+        assert isinstance(value, Compound | Subset | Opaque)
+        values = [] if isinstance(value, Opaque) else self._all(value.parts, address)
+        if isinstance(value, Opaque):
+            thing.state = Unknown.described_by(replace(value, is_frozen=False))
+        elif isinstance(value, Subset):
             thing.has = dict(zip(value.keys, value.has, strict=True))
             thing.stored = dict(zip(value.keys, values, strict=False))
             thing.is_sorted = value.is_sorted
@@ -216,7 +246,7 @@ class Builder:
             (thing.real,) = values
         else:
             fill(thing, value.kind, value.keys, values)
-        if self._freezes or (isinstance(value, Compound) and value.is_frozen):
+        if self._freezes or (not isinstance(value, Subset) and value.is_frozen):
             RUN.frozen[id(thing)] = thing
 
 

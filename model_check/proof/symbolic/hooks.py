@@ -36,6 +36,7 @@ from model_check.proof.symbolic.operations import (
     spliced,
     writable,
 )
+from model_check.proof.symbolic.orders import require_order
 from model_check.proof.symbolic.patterns import (
     Counted,
     Followed,
@@ -116,7 +117,7 @@ def collected(kind: str, elements: Generated) -> Any:
 def native(iterable: Any) -> Any:
     """The iterable of a loop that Python runs itself."""
     require_restorable(iterable)
-    return as_generated(iterable)
+    return as_generated(require_order(iterable))
 
 
 def change_variable(closure: FunctionType) -> None:

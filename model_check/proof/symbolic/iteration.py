@@ -15,16 +15,27 @@ from typing import Any, NoReturn
 from model_check.proof.interpreter.terms import ZERO, Sym, term_of
 from model_check.proof.symbolic.arithmetic import greater
 from model_check.proof.symbolic.branches import Signal, Snapshot, reading_only, with_merged_paths
-from model_check.proof.symbolic.descriptions import Opaque, Rows
+from model_check.proof.symbolic.descriptions import AnyOrder, Rows
+from model_check.proof.symbolic.encodings import Encoded
 from model_check.proof.symbolic.errors import deliberate, real_call
 from model_check.proof.symbolic.execution import RUN, StartOver
 from model_check.proof.symbolic.formulas import within
 from model_check.proof.symbolic.heap import element_of
-from model_check.proof.symbolic.lists import SymbolicList, sequence
+from model_check.proof.symbolic.lists import SymbolicList
 from model_check.proof.symbolic.loops import run_loop
-from model_check.proof.symbolic.scalars import any_integer, index_term, number, term_from
-from model_check.proof.symbolic.stand_ins import StandIn, Unknown, may_raise
+from model_check.proof.symbolic.orders import (
+    container_of,
+    each_in_any_order,
+    each_member,
+    is_unordered,
+    require_order,
+)
+from model_check.proof.symbolic.scalars import Choice, index_term, number, term_from
+from model_check.proof.symbolic.stand_ins import StandIn, Unknown
 from model_check.proof.symbolic.subsets import SymbolicSubset, real
+from model_check.proof.symbolic.unknown_containers import UnknownContainer, View
+from model_check.proof.symbolic.unknown_methods import characters
+from model_check.proof.symbolic.unordered_lists import UnorderedList, each_part
 
 type Body = Callable[[Any], Any]
 
@@ -34,11 +45,8 @@ LONGEST_UNROLLED = 9
 """A known range that is longer is summarised too, since each iteration may add paths."""
 MOST_UNDETERMINED = 2
 """A ``while`` loop is summarised after more iterations than this have had several paths."""
-ANY_ORDER = "No step depends on the order of a set's members."
 
 _GIVE_A_DEFAULT = "Give `next` a default."
-_IN_ORDER = frozenset(range(8))
-"""A set of such numbers has them in ascending order."""
 _READ_BY_POSITION = (list, tuple, range, frozenset)
 """Their iterators hold nothing that a later change could make wrong."""
 _FORKING: set[object] = set()
@@ -207,7 +215,12 @@ def opened(iterable: Any) -> Any:
     """Do what `iter` does at once, and return what `each` can loop over later."""
     iterable = as_generated(iterable)
     kind = type(iterable)
-    if kind in (set, SymbolicSubset) or (kind is SymbolicList and iterable.kind is deque):
+    is_real = (
+        not hasattr(kind, "__next__") and type(getattr(kind, "__iter__", 0)) is not FunctionType
+    )
+    may_change = kind in (set, SymbolicSubset, UnknownContainer, View)
+    may_change = may_change or (is_real and is_unordered(iterable))
+    if may_change or (kind is SymbolicList and iterable.kind is deque):
         return Generated(partial(_each_if_unchanged, iterable, _members(iterable)))
     if issubclass(kind, StandIn | Generated | RUN.models.Count) or kind in _READ_BY_POSITION:
         return iterable
@@ -220,7 +233,9 @@ def opened(iterable: Any) -> Any:
 def _members(container: Any) -> tuple[Any, ...]:
     if type(container) is SymbolicSubset:
         return (*container.has.values(),) if container.real is None else _members(container.real)
-    return (*(container.items if type(container) is SymbolicList else container),)
+    if type(container) in (UnknownContainer, View):
+        return ((container.owner if type(container) is View else container).state,)
+    return (*(container.items if type(container) is SymbolicList else container_of(container)),)
 
 
 def _each_if_unchanged(container: Any, before: tuple[Any, ...], body: Body) -> Any:
@@ -250,20 +265,31 @@ def each(iterable: Any, body: Body) -> Any:
     if type(iterable) is SymbolicRange:
         first, stride = iterable.first, iterable.stride
         return run_loop(lambda k: body(number(first + k * stride)), iterable.length)
-    if kind is Unknown:
-        may_raise()
-        count = any_integer(0, 2 if RUN.chance else None)
-        unknowns = [Unknown()] * count if RUN.chance else [Rows(count.term, (Opaque(None),))]
-        return each(sequence(unknowns), body)
+    if kind in (Unknown, Choice, Encoded, UnknownContainer, View, UnorderedList, AnyOrder):
+        return _each_unfollowed(iterable, body)
     if type(getattr(kind, "__iter__", None)) is FunctionType and not issubclass(kind, StandIn):
         iterator = _own_iterator(iterable)
         return iterator.run(body) if type(iterator) is Generated else _each_known(iterator, body)
-    if kind in (set, frozenset) and not all(each in _IN_ORDER for each in iterable):
-        RUN.assumptions[ANY_ORDER] = None
+    if is_unordered(iterable):
+        return each_member(iterable, body)
     return _each_known(real_call(iter, iterable), body)
 
 
+def _each_unfollowed(iterable: Any, body: Body) -> Any:
+    """Run a loop over a value whose content, or whose order, is not followed."""
+    kind = type(iterable)
+    if kind in (UnknownContainer, View):
+        owner, part = (iterable.owner, iterable.part) if kind is View else (iterable, "keys")
+        return each(owner.elements(part), owner.guarded(body, part))
+    if kind is UnorderedList:
+        return each_part(iterable, lambda part: each(part, body))
+    if kind is AnyOrder:
+        return each_in_any_order(iterable, body)
+    return each(characters(iterable), body)
+
+
 def _each_known(iterator: Iterator[Any], body: Body) -> Any:
+    require_order(iterator)
     loop = _KnownLoop(body)
     require_restorable(iterator)
     while (element := real_call(next, iterator, Signal.DONE)) is not Signal.DONE:

@@ -2,7 +2,7 @@
 
 - `models` has a replacement for each function that must not see a stand-in.
 - `TRANSPARENT` functions only move values around, or apply operators to them.
-- `PURE` functions run as they are on known values, and otherwise give `Unknown`.
+- `PURE` functions run as they are on known values; `unknown_calls` has the others.
 """
 
 import ast
@@ -14,7 +14,6 @@ import copy
 import dataclasses
 import datetime
 import functools
-import hashlib
 import heapq
 import io
 import itertools
@@ -39,20 +38,21 @@ from collections.abc import Callable
 from functools import cache, partial
 from typing import Any
 
-from model_check.proof.symbolic import encodings, methods, operations, texts
+from model_check.proof.symbolic import copies, encodings, methods, operations, texts
 from model_check.proof.symbolic.built_ins import built_in_models
-from model_check.proof.symbolic.encodings import BASE64, BYTES, HEX, JSON, PICKLE, REPR, Encoded
+from model_check.proof.symbolic.encodings import Encoded
 from model_check.proof.symbolic.environment import environment_models
 from model_check.proof.symbolic.errors import deliberate, real_call
 from model_check.proof.symbolic.execution import RUN
-from model_check.proof.symbolic.heap import Encoding, built, copy_described, is_constant
+from model_check.proof.symbolic.heap import built, copy_described, is_constant
 from model_check.proof.symbolic.iteration import Generated, as_generated, require_restorable
 from model_check.proof.symbolic.lists import SymbolicList
 from model_check.proof.symbolic.loggers import logger_models, show_silently
 from model_check.proof.symbolic.objects import contents
-from model_check.proof.symbolic.operations import is_stand_in
+from model_check.proof.symbolic.orders import require_order
 from model_check.proof.symbolic.scalars import Choice
-from model_check.proof.symbolic.stand_ins import Unknown, may_raise, require_no_function
+from model_check.proof.symbolic.stand_ins import Unknown
+from model_check.proof.symbolic.unknown_calls import DIGESTS, of_unknowns, unknown_like
 
 _OF_MATH = "copysign exp fabs fsum gcd isclose isfinite isinf isnan isqrt log log2 pow prod sqrt"
 PURE: tuple[Any, ...] = (
@@ -60,6 +60,7 @@ PURE: tuple[Any, ...] = (
     *(getattr(math, name) for name in _OF_MATH.split()),
     *(re.compile, re.escape, re.findall, re.fullmatch, re.match, re.search, re.split, re.sub),
     *(zlib.adler32, zlib.crc32, binascii.crc32, statistics.fmean, statistics.mean),
+    *DIGESTS,
 )
 TRANSPARENT = (
     *(abs, object, slice, super, partial, types.SimpleNamespace, contextlib.nullcontext),
@@ -70,16 +71,14 @@ TRANSPARENT = (
 
 
 def on_known_values(function: Callable[..., Any], *arguments: Any, **keywords: Any) -> Any:
-    """Call a function without effects; `Unknown` if an argument has unknowns."""
+    """Call a function without effects. Only a few take arguments that have unknowns."""
     given = [as_generated(each) for each in arguments]
     given = [RUN.models.to_list(it) if type(it) is Generated else it for it in given]
-    require_no_function(*given, *keywords.values())
     for each in given:
-        require_restorable(each)
+        require_restorable(require_order(each))
     plain = [_as_plain(each) for each in given]
     if any(each is operations.MISSING for each in plain) or not is_constant((*keywords.values(),)):
-        may_raise()
-        return Unknown()
+        return of_unknowns(function, *given, **keywords)
     result = real_call(function, *plain, **keywords)
     return result if is_constant(result) else _as_symbolic(result)
 
@@ -91,19 +90,13 @@ def _as_plain(value: Any) -> Any:
     elements = value.items if type(value) is SymbolicList else value
     if type(elements) in (list, set) and all(map(is_constant, elements)):
         return elements
-    return value if is_constant(value) or id(value) in RUN.shared else operations.MISSING
+    is_shared_data = id(value) in RUN.shared and not callable(value)
+    return value if is_constant(value) or is_shared_data else operations.MISSING
 
 
 def _as_symbolic(result: Any) -> Any:
     """A copy of a library's result, with stand-ins for its lists."""
-    return Unknown() if contents(result) is None else built(copy_described(result))
-
-
-def _digest(data: Any = b"", /) -> Unknown:
-    """A function of `hashlib`."""
-    if not isinstance(data, bytes):
-        RUN.refuse("a hash function for a value that is no `bytes`", "Encode the value first.")
-    return Unknown()
+    return unknown_like(result) if contents(result) is None else built(copy_described(result))
 
 
 def _traceback() -> Unknown:
@@ -132,42 +125,11 @@ def _write(text: Any, /) -> Any:
 # --- encodings -----------------------------------------------------------------------------------
 
 
-def _json_dumps(value: Any, *, default: Any = None, sort_keys: bool = False, **options: Any) -> Any:
-    if not options.keys() <= {"separators", "indent", "ensure_ascii"}:
-        RUN.refuse("this option of `json.dumps`", "Use `default`, or convert the value first.")
-    plain = value if default is None else RUN.models.with_default(value, default)
-    return encodings.as_json(plain, sorts_keys=sort_keys)
-
-
-def _json_loads(text: Any, *, object_hook: Any = None) -> Any:
-    (text,) = encodings.decoded(text, BYTES) or (text,)
-    value = _decoding(JSON, json.loads, text)
-    return value if object_hook is None else RUN.models.with_object_hook(value, object_hook)
-
-
-def _decoding(encoding: Encoding, function: Callable[..., Any], text: Any, *_: object) -> Any:
-    if encoding is BASE64:
-        (text,) = encodings.decoded(text, encodings.TEXT) or (text,)
-    if inner := encodings.decoded(text, encoding):
-        return inner[0]
-    if function in (eval, pickle.loads):
-        RUN.refuse(
-            f"`{function.__name__}` of a text that the proof has not seen made",
-            "Encode with `json` or `pickle`; or with `repr`, if all classes are dataclasses "
-            "without `__post_init__` and hidden fields.",
-        )
-    return on_known_values(function, text)
-
-
 def _bytes(value: Any = b"", *codec: Any, **options: Any) -> Any:
     if isinstance(value, str) and (codec or options):
         return RUN.models.called(value.encode, *codec, **options)
     is_copy = type(value) is Encoded and isinstance(value, bytes) and not (codec or options)
     return value if is_copy else on_known_values(bytes, value, *codec, **options)
-
-
-def _base64(data: Any) -> Any:
-    return Encoded(BASE64, data.description()) if is_stand_in(data) else base64.b64encode(data)
 
 
 # --- the table -----------------------------------------------------------------------------------
@@ -197,9 +159,9 @@ def models() -> dict[Any, Callable[..., Any]]:
         map: own.mapped,
         filter: own.filtered,
         Counter: lambda: Counter(),
-        copy.deepcopy: encodings.deep_copy,
-        dataclasses.asdict: encodings.fields_as(dict),
-        dataclasses.astuple: encodings.fields_as(tuple),
+        copy.deepcopy: copies.deep_copy,
+        dataclasses.asdict: copies.fields_as(dict),
+        dataclasses.astuple: copies.fields_as(tuple),
         functools.reduce: own.reduced,
         bisect.bisect_left: partial(own.bisection, False),
         bisect.bisect_right: partial(own.bisection, True),
@@ -216,16 +178,16 @@ def models() -> dict[Any, Callable[..., Any]]:
         itertools.islice: own.sliced,
         itertools.pairwise: own.pairwise,
         contextlib.suppress: own.Suppress,
-        json.dumps: _json_dumps,
-        json.loads: _json_loads,
+        json.dumps: encodings.to_json,
+        json.loads: encodings.from_json,
         pickle.dumps: encodings.pickled,
-        pickle.loads: partial(_decoding, PICKLE, pickle.loads),
-        eval: partial(_decoding, REPR, eval),
-        ast.literal_eval: partial(_decoding, REPR, ast.literal_eval),
-        base64.b64encode: _base64,
-        base64.b64decode: partial(_decoding, BASE64, base64.b64decode),
+        pickle.loads: encodings.unpickled,
+        eval: encodings.evaluated,
+        ast.literal_eval: encodings.literal,
+        base64.b64encode: encodings.to_base64,
+        base64.b64decode: encodings.from_base64,
         bytes: _bytes,
-        bytes.fromhex: partial(_decoding, HEX, bytes.fromhex),
+        bytes.fromhex: encodings.from_hex,
         threading.Lock: own.Lock,
         threading.RLock: own.RLock,
         queue.Queue: own.Queue,
@@ -243,7 +205,6 @@ def _alike() -> dict[Any, Callable[..., Any]]:
     """The functions that share their replacement with others."""
     own = RUN.models
     groups: list[tuple[Callable[..., Any], tuple[Any, ...]]] = [
-        (_digest, (hashlib.md5, hashlib.sha1, hashlib.sha256, hashlib.sha512, hashlib.blake2b)),
         (_nothing, (random.seed, time.sleep, sys.stdout.flush, sys.stderr.flush)),
         (_write, (sys.stdout.write, sys.stderr.write)),
         (own.Event, (threading.Event,)),

@@ -11,20 +11,20 @@ from typing import Any
 
 from model_check.proof.interpreter.terms import ONE, ZERO, Sym, weighted_sum
 from model_check.proof.symbolic.arithmetic import greater, lesser
-from model_check.proof.symbolic.descriptions import Rows, with_terms
+from model_check.proof.symbolic.descriptions import AnyOrder, Rows, with_terms
 from model_check.proof.symbolic.errors import deliberate, real_call
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.formulas import POSITION, at, within
 from model_check.proof.symbolic.heap import as_rows, copy_described, element_of, items_of
 from model_check.proof.symbolic.sameness import equality
 from model_check.proof.symbolic.scalars import index_term, number
-from model_check.proof.symbolic.stand_ins import ORDERINGS, ListStore, StandIn, Unknown, define
+from model_check.proof.symbolic.stand_ins import ORDERINGS, ListStore, StandIn, define
 
 
 def sequence(items: list[Any], kind: type = list) -> Any:
     """A list, deque or tuple with these `ListStore.items`. A tuple of known length is real."""
     items = [each for each in items if type(each) is not Rows or each.length is not ZERO]
-    if kind is tuple and not any(type(each) is Rows for each in items):
+    if kind is tuple and not any(type(each) in (Rows, AnyOrder) for each in items):
         return tuple(items)
     return SymbolicList(items, kind)
 
@@ -155,7 +155,9 @@ class SymbolicList(ListStore, made_as="list"):
 
     def _other(self, other: object) -> list[Any] | None:
         """The items of an operand, if it is of the same kind."""
-        is_alike = isinstance(other, self.kind) and type(other) is not Unknown
+        is_alike = isinstance(other, self.kind) and (
+            type(other) is SymbolicList or not issubclass(type(other), StandIn)
+        )
         return items_of(other) if is_alike else None
 
     def __add__(self, other: object) -> Any:

@@ -10,13 +10,12 @@ import logging.handlers
 import sys
 from collections import defaultdict
 from collections.abc import Callable
-from contextlib import suppress
 from functools import partial
 from typing import Any
 
 from model_check.proof.symbolic import texts
-from model_check.proof.symbolic.errors import real_call, require_genuine
-from model_check.proof.symbolic.execution import RUN, ArbitraryError
+from model_check.proof.symbolic.errors import real_call
+from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.heap import is_constant
 from model_check.proof.symbolic.scalars import decided
 
@@ -59,16 +58,12 @@ def _log(
 
 
 def show_silently(value: object) -> None:
-    """Make a text of a value, and go on after an exception, as a handler does."""
+    """Make a text of a value, as a handler does. A method that may raise is refused."""
     methods = (getattr(type(value), name, None) for name in _CONVERSIONS)
     files = {getattr(getattr(each, "__code__", None), "co_filename", None) for each in methods}
     if type(value) is defaultdict or not files.isdisjoint(RUN.files):
         RUN.refuse(f"logging a {type(value).__name__}, which may run code", "Log its `repr`.")
-    with suppress(ArbitraryError):
-        try:
-            texts.show(value)
-        except Exception as error:
-            require_genuine(error)
+    texts.show(value)
 
 
 def _is_enabled(logger: logging.Logger, level: Any) -> bool:

@@ -22,6 +22,7 @@ from model_check.proof.symbolic.branches import Outcome, Snapshot
 from model_check.proof.symbolic.descriptions import (
     NO_ROWS,
     Address,
+    AnyOrder,
     Compound,
     Description,
     Integer,
@@ -123,6 +124,8 @@ def appended(change: Change) -> Rows | None:
 
 
 def _is_row(part: Description) -> bool:
+    if isinstance(part, Compound) and part.kind is AnyOrder:
+        return False
     inner = within_description(part)
     return isinstance(part, Rows) or not any(
         isinstance(it, Reference | Rows | Subset) for it in inner
@@ -215,7 +218,8 @@ class Head:
 
     def _collect(self, change: Change, address: Address, found: dict[Address, Change]) -> bool:
         old, new = change
-        if address not in self.variables and old == new and not isinstance(old, Compound):
+        # Opaque data with the same description may be another value.
+        if address not in self.variables and old == new and not isinstance(old, Compound | Opaque):
             return True
         if not (isinstance(old, Compound) and isinstance(new, Compound)):
             found[address] = change

@@ -6,12 +6,13 @@ If the terms are unknowns, as in a shape, the equations give their values.
 
 import base64
 import json
+import math
 import pickle
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from types import FunctionType
-from typing import Any
+from typing import Any, TypeGuard
 
 from model_check.proof.interpreter.terms import ZERO, Sym, SymFunction, term_of, weighted_sum
 from model_check.proof.symbolic import encodings
@@ -19,6 +20,7 @@ from model_check.proof.symbolic.counterparts import counterpart_of
 from model_check.proof.symbolic.descriptions import (
     ATOMS,
     Address,
+    AnyOrder,
     Compound,
     Constant,
     Description,
@@ -29,6 +31,7 @@ from model_check.proof.symbolic.descriptions import (
     Rows,
     Subset,
     code_of_text,
+    has_classes,
     within_description,
 )
 from model_check.proof.symbolic.example import Example, Table
@@ -41,6 +44,7 @@ from model_check.proof.symbolic.objects import (
     indexed_dict,
     is_value_kind,
 )
+from model_check.proof.symbolic.orders import are_unordered
 
 _DECODERS: dict[Encoding, Callable[[Any], Any]] = {
     encodings.JSON: json.loads,
@@ -155,7 +159,7 @@ class _Matcher:
             case Compound():
                 self._compound(value, real, address)
             case Opaque():
-                _require(isinstance(real, value.kind or object))
+                _require(has_classes(value, real))
                 self._objects[address] = real
                 self._found.opaque.append((address, real))
             case Reference():
@@ -195,6 +199,10 @@ class _Matcher:
         found = _contents(value, real)
         if value.kind in (set, frozenset):
             return _require({*found.keys} == {*value.keys})
+        if found.keys != value.keys and isinstance(real, dict) and are_unordered(value.keys):
+            _require({*found.keys} == {*value.keys})
+            items = dict(zip(found.keys, found.values, strict=True))
+            return self._parts(value.parts, [items[key] for key in value.keys], address)
         _require(found.keys == value.keys)
         return self._parts(value.parts, found.values, address)
 
@@ -210,7 +218,8 @@ class _Matcher:
 
     def _parts(self, parts: Sequence[Description], values: Sequence[Any], address: Address) -> None:
         lengths = [each.length for each in parts if isinstance(each, Rows)]
-        in_rows = len(values) - len(parts) + len(lengths)
+        in_groups = sum(len(each.parts) - 1 for each in parts if _is_group(each))
+        in_rows = len(values) - len(parts) - in_groups + len(lengths)
         _require(in_rows >= 0 if lengths else in_rows == 0)
         counts = [in_rows]
         if lengths:
@@ -225,9 +234,31 @@ class _Matcher:
                 count = counts.pop(0)
                 self._rows(part, values[start : start + count], (*address, place))
                 start += count
+            elif _is_group(part):
+                end = start + len(part.parts)
+                self._parts(
+                    part.parts, self._sorted_like(part, values[start:end]), (*address, place)
+                )
+                start = end
             else:
                 self.match(part, values[start], (*address, place))
                 start += 1
+
+    def _sorted_like(self, group: Compound, values: Sequence[Any]) -> Sequence[Any]:
+        """Some elements in the order of an `AnyOrder`: that with the fewest broken equations."""
+
+        def misfit(part: Description, value: Any) -> float:
+            found = Equations()
+            try:
+                _Matcher(found, self._example, is_copy=True).match(
+                    _without_references(part), value, ()
+                )
+            except Mismatch:
+                return math.inf
+            return len([*found.broken(self._example)]) if self._example else 0
+
+        costs = [[misfit(part, value) for value in values] for part in group.parts]
+        return [values[place] for place in _cheapest_assignment(costs)]
 
     def _rows(self, rows: Rows, elements: Sequence[Any], address: Address) -> None:
         if self._example is None:
@@ -256,6 +287,30 @@ class _Matcher:
                 continue
             return number, found
         raise Mismatch
+
+
+def _is_group(part: Description) -> TypeGuard[Compound]:
+    return isinstance(part, Compound) and part.kind is AnyOrder
+
+
+def _without_references(value: Description) -> Description:
+    if isinstance(value, Compound):
+        return replace(value, parts=tuple(map(_without_references, value.parts)))
+    return Opaque(None) if isinstance(value, Reference) else value
+
+
+def _cheapest_assignment(costs: list[list[float]]) -> tuple[int, ...]:
+    """A different column for each row, with the least sum of costs."""
+    best: dict[frozenset[int], tuple[float, tuple[int, ...]]] = {frozenset(): (0, ())}
+    for row in costs:
+        earlier, best = best, {}
+        for used, (total, columns) in earlier.items():
+            for column, cost in enumerate(row):
+                if column not in used and cost < math.inf:
+                    new = total + cost, (*columns, column)
+                    best[used | {column}] = min(new, best.get(used | {column}, new))
+    _require(best)
+    return min(best.values())[1]
 
 
 def _code(value: OneOf, real: Any) -> int:
@@ -299,7 +354,7 @@ def _of_closure(kind: Closure, real: Any) -> Contents:
 def _decoded(value: Compound, real: Any) -> Any:
     try:
         if value.kind is not encodings.REPR:
-            return _DECODERS[value.kind](real)
+            return _DECODERS[replace(value.kind, options=())](real)
         kinds = (getattr(each, "kind", None) for each in within_description(value))
         names = {each.__name__: each for each in (*kinds, deque) if isinstance(each, type)}
         return eval(real, names)  # noqa: S307 - the user's code has made it, in this process

@@ -9,6 +9,7 @@ from collections.abc import (
     ItemsView,
     KeysView,
     Mapping,
+    MappingView,
     MutableMapping,
     MutableSequence,
     Sequence,
@@ -21,6 +22,7 @@ from model_check.proof.symbolic.errors import deliberate, real_call
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.iteration import Generated, as_generated, require_restorable
 from model_check.proof.symbolic.operations import MISSING, is_known_key, key_among, wrapped
+from model_check.proof.symbolic.orders import require_order
 from model_check.proof.symbolic.stand_ins import MUTATING_METHODS
 from model_check.proof.symbolic.subsets import real
 
@@ -61,6 +63,7 @@ IN_C = _methods(_NAMES)
 """The methods of the built-in containers."""
 IN_PYTHON = _methods(_PYTHON_NAMES)
 """The methods that a class inherits from `collections` and `collections.abc`."""
+_BY_ORDER = ("popitem", "most_common", "__iter__")
 _TAKING_ITERABLES = ("update", "extend", "union", "intersection", "difference", "__init__")
 
 
@@ -85,6 +88,7 @@ def on_container(function: Any, owner: Any, /, *arguments: Any, **keywords: Any)
         given = [real(each) for each in given]
     for each in given:
         require_restorable(each)
+    _require_order(name, owner, given)
     if name == "sort" and not given:
         return RUN.models.sort(owner, **keywords)
     if model := _lazy_model(name, owner, given) if not keywords else None:
@@ -96,6 +100,20 @@ def on_container(function: Any, owner: Any, /, *arguments: Any, **keywords: Any)
             raise deliberate(KeyError(arguments[0]))
     result = real_call(function, owner, *given, **keywords)
     return wrapped(result) if name == "copy" else result
+
+
+def _require_order(name: str, owner: Any, arguments: list[Any]) -> None:
+    """Refuse a method whose result may show the order of a set."""
+    own = getattr(owner, "_mapping", owner) if issubclass(type(owner), MappingView) else owner
+    own = own.data if issubclass(type(own), UserDict) and name != "__init__" else own
+    is_set = issubclass(type(own), set | frozenset)
+    if name in _BY_ORDER or (is_set and name == "pop"):
+        require_order(own)
+    is_mapping = issubclass(type(own), Mapping)
+    if name in ("_make", "extend") or (is_mapping and name in ("__init__", "update", "subtract")):
+        for each in arguments:
+            if not (is_mapping and issubclass(type(each), dict)):  # its keys keep their mark
+                require_order(each)
 
 
 def _lazy_model(name: str, owner: Any, given: list[Any]) -> Callable[..., None] | None:
@@ -118,5 +136,7 @@ def natively(function: Any, /, *arguments: Any, **keywords: Any) -> Any:
     given = [as_generated(each) for each in arguments]
     for each in given[1:]:
         require_restorable(each)
+    if given:
+        _require_order(function.__name__, given[0], given[1:])
     result = real_call(function, *given, **keywords)
     return wrapped(result) if function.__name__ == "most_common" else result

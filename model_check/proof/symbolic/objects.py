@@ -26,7 +26,7 @@ from types import (
 )
 from typing import Any, ClassVar, NamedTuple
 
-from model_check.proof.symbolic.descriptions import Rows
+from model_check.proof.symbolic.descriptions import AnyOrder, Rows
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.stand_ins import ListStore, Store
 
@@ -154,7 +154,7 @@ def contents(thing: Any) -> Contents | None:
     if kind in (set, frozenset):
         return Contents(kind, tuple(thing), ())
     if issubclass(kind, ListStore):
-        return Contents(thing.kind, (), tuple(thing.items))
+        return Contents(thing.kind, (), tuple(thing.parts))
     if kind in _CALLABLES:
         return _CALLABLES[kind](thing)
     return _of_instance(kind, thing) if is_transparent(kind) and kind is not object else None
@@ -201,7 +201,7 @@ _CALLABLES: dict[type, Callable[[Any], Contents | None]] = {
 
 def assembled(kind: Any, keys: Sequence[Any], values: list[Any]) -> Any:
     """A value object with these parts."""
-    if kind is tuple and any(type(each) is Rows for each in values):
+    if kind is tuple and any(type(each) in (Rows, AnyOrder) for each in values):
         return Store.classes["list"](values, tuple)
     if isinstance(kind, Closure):
         function = FunctionType(kind.code, kind.module, None, values[0], tuple(values[2:]))
@@ -241,9 +241,9 @@ def fill(thing: Any, kind: Any, keys: Sequence[Any], values: Sequence[Any]) -> N
     """Give a mutable object these parts, in place of those that it has."""
     own = type(thing)
     if issubclass(own, ListStore):
-        thing.items = list(values)
+        thing.parts = list(values)
     elif own in (list, deque, set):
-        if any(type(each) is Rows for each in values):
+        if any(type(each) in (Rows, AnyOrder) for each in values):
             RUN.refuse(
                 "a list of unknown length that a library has made",
                 "Make the list with `[...]` or `list(...)`.",

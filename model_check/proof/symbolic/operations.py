@@ -7,12 +7,14 @@ import operator
 import sys
 from collections import defaultdict, deque
 from collections.abc import Mapping, Set
+from datetime import datetime
 from functools import cache
 from types import FunctionType
-from typing import Any
+from typing import Any, NoReturn
 
 from model_check.proof.interpreter.terms import disjunction
 from model_check.proof.symbolic.arithmetic import note_threshold
+from model_check.proof.symbolic.domains import CONTAINERS, AnyObject
 from model_check.proof.symbolic.encodings import Encoded
 from model_check.proof.symbolic.errors import deliberate, real_call
 from model_check.proof.symbolic.execution import RUN
@@ -25,10 +27,15 @@ from model_check.proof.symbolic.iteration import (
 )
 from model_check.proof.symbolic.lists import SymbolicList
 from model_check.proof.symbolic.objects import contents, is_transparent, is_value_kind
+from model_check.proof.symbolic.orders import require_order
 from model_check.proof.symbolic.sameness import may_be_same
 from model_check.proof.symbolic.scalars import Choice, Number, decided, index_term
-from model_check.proof.symbolic.stand_ins import CONTAINERS, StandIn, Unknown
+from model_check.proof.symbolic.stand_ins import StandIn, Unknown, remembered
 from model_check.proof.symbolic.subsets import SymbolicSubset, real, undecided
+from model_check.proof.symbolic.unknown_containers import UnknownContainer, View
+from model_check.proof.symbolic.unknown_methods import contains, element
+from model_check.proof.symbolic.unknowns import identity, narrowed
+from model_check.proof.symbolic.unordered_lists import UnorderedList
 
 MISSING = object()
 _CACHED_INTEGERS = range(-5, 257)
@@ -53,9 +60,9 @@ def identical(first: Any, second: Any) -> bool:
         return _is_choice(second, first)
     kinds = type(first), type(second)
     if Unknown in kinds or Encoded in kinds:
-        classes = first.__class__, second.__class__
-        may_be = Unknown in classes or classes[0] is classes[1]
-        return first is second or (may_be and RUN.guess())
+        return first is second or _is_unknown(first, second)
+    if kinds[0] is kinds[1] and kinds[0] in (str, bytes, float) and first == second:
+        _refuse_identity()
     if all(kind in (int, Number) for kind in kinds):
         is_cached = any(type(it) is int and it in _CACHED_INTEGERS for it in (first, second))
         if not is_cached:
@@ -66,12 +73,39 @@ def identical(first: Any, second: Any) -> bool:
     return _may_be_one(first, second)
 
 
+def _refuse_identity() -> NoReturn:
+    """Refuse ``is`` on equal strings or floats. A copy, or a decoded one, is another object."""
+    RUN.refuse("`is` on two strings or numbers that may be equal", "Compare them with `==`.")
+
+
+def _is_unknown(first: Any, second: Any) -> bool:
+    """The operator ``is``, if one of the values is not followed."""
+    own, other = (first, second) if type(first) in (Unknown, Encoded) else (second, first)
+    values = own.as_unknown().domain
+    if not values.is_typed:
+        if type(other) is object and AnyObject not in values.kinds:  # plain data is no sentinel
+            return False
+        return remembered(("is", own.identity, identity(other)), RUN.guess)
+    if type(other) is Unknown and not other.domain.is_typed:
+        return _is_unknown(other, own)
+    if not any(issubclass(other.__class__, each) for each in (Unknown, *values.kinds, datetime)):
+        return False
+    own, other = narrowed(own), narrowed(other)
+    if Unknown not in (type(own), type(other)):
+        return identical(own, other)
+    if own.__class__ is other.__class__ and own == other:
+        _refuse_identity()
+    return False
+
+
 def _is_choice(own: Choice, other: Any) -> bool:
-    if type(other) in (Choice, Number, Unknown, Encoded, str, int):
+    if type(other) in (Choice, Number, Unknown, Encoded, str, bytes, int, float):
         value = own.decided()
         if type(value) is not Choice:
             return identical(value, other)
-        return other.__class__ is str and value == other and RUN.guess()
+        if type(other) in (Unknown, Encoded):
+            return _is_unknown(other, value)
+        return other.__class__ is str and value == other and _refuse_identity()
     return RUN.decide(own.satisfies(lambda option: option is other))
 
 
@@ -80,6 +114,8 @@ def _may_be_one(first: Any, second: Any) -> bool:
     the identity of value objects, nor of the elements of a list of unknown length."""
     found = contents(first)
     is_frozen = id(first) in RUN.frozen or id(second) in RUN.frozen
+    if UnknownContainer in (type(first), type(second)):
+        return (is_frozen or first.__class__ in (tuple, frozenset)) and RUN.guess()
     if found is None or callable(first) or not (is_frozen or is_value_kind(found.kind)):
         return False
     one, other = copy_described(first), copy_described(second)
@@ -98,7 +134,10 @@ def attribute(thing: Any, name: str) -> Any:
 @cache
 def names_of_stand_ins() -> frozenset[str]:
     """The attributes that must be read by `attribute`."""
-    kinds = Choice, Encoded, Number, SymbolicList, SymbolicRange, SymbolicSubset, Unknown
+    kinds = (
+        *(Choice, Encoded, Number, SymbolicList, SymbolicRange, SymbolicSubset),
+        *(Unknown, UnknownContainer, UnorderedList, View),
+    )
     return frozenset(name for kind in kinds for name in dir(kind) if not name.startswith("__"))
 
 
@@ -121,7 +160,7 @@ def is_in(value: Any, container: Any) -> bool:
     if kind is range and type(value) is Number:
         return value in as_symbolic(container)
     if kind in (str, bytes) and is_stand_in(value):
-        return RUN.guess()
+        return contains(container, value)
     is_own = type(getattr(kind, "__contains__", None)) is FunctionType
     is_hashed = not (is_own or is_stand_in(container)) and isinstance(container, Set | Mapping)
     may_be_among = (kind is tuple or is_hashed) and type(value) in (Choice, Number)
@@ -157,7 +196,7 @@ def item(container: Any, key: Any) -> Any:
     if kind is range:
         return as_symbolic(container)[key]
     if kind in (str, bytes):
-        return Unknown(kind)[key]
+        return element(container, key)
     if kind is dict:
         if (found := key_among(container, key)) is MISSING:
             raise deliberate(KeyError(key))
@@ -184,8 +223,10 @@ def in_place(name: str, target: Any, value: Any) -> Any:
         RUN.require_writable(target)
         value = real(value)
         require_restorable(value)
-        if type(value) is Unknown:
+        if type(value) in (Unknown, UnknownContainer):
             value.refuse()
+        if not isinstance(target, set):
+            require_order(value if not isinstance(value, dict) or name != "ior" else None)
         if name == "iadd" and isinstance(target, list | deque) and type(value) is SymbolicList:
             value = [*value]  # or Python would ask its ``__radd__`` for a new list
     if name == "imod" and type(target) is str:
@@ -194,12 +235,12 @@ def in_place(name: str, target: Any, value: Any) -> Any:
 
 
 def spliced(iterable: Any) -> list[Any]:
-    """The `ListStore.items` for ``*iterable`` in a list or a tuple."""
+    """The `ListStore.parts` for ``*iterable`` in a list or a tuple."""
     if type(iterable) in (list, tuple):
         return list(iterable)
     if type(iterable) is not SymbolicList:
         iterable = RUN.models.to_list(iterable)
-    items: list[Any] = iterable.items
+    items: list[Any] = iterable.parts
     return items
 
 

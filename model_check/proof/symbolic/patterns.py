@@ -11,21 +11,22 @@ from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.iteration import Generated, as_generated, require_restorable
 from model_check.proof.symbolic.lists import SymbolicList, sequence
 from model_check.proof.symbolic.operations import identical, spliced
-from model_check.proof.symbolic.scalars import number
-from model_check.proof.symbolic.stand_ins import Unknown, define, may_raise
+from model_check.proof.symbolic.orders import require_order
+from model_check.proof.symbolic.scalars import Choice, number
+from model_check.proof.symbolic.stand_ins import Unknown, define
 from model_check.proof.symbolic.subsets import SymbolicSubset
+from model_check.proof.symbolic.unknown_containers import UnknownContainer
+from model_check.proof.symbolic.unordered_lists import UnorderedList
 
 
 def unpacked(value: Any, count: int, star: int | None) -> Any:
     """The values for ``count`` targets. That at the position ``star`` takes a list of the rest."""
-    if type(value) is Unknown:
-        may_raise()
-        return _unknown_parts(count, star, list)
-    if star is None and (type(value) is not SymbolicList or value.is_known):
+    is_unknown = type(value) in (Unknown, UnknownContainer, Choice)
+    if star is None and not is_unknown and (type(value) is not SymbolicList or value.is_known):
         require_restorable(value)
-        value = as_generated(value)
+        value = as_generated(require_order(value))
         return _taken(value, count) if type(value) is Generated else value
-    if (parts := _parts_of_list(sequence(spliced(value)), count, star)) is None:
+    if (parts := _parts_of_list(sequence(sequence(spliced(value)).items), count, star)) is None:
         raise deliberate(ValueError(f"the number of values to unpack does not fit {count} targets"))
     return parts
 
@@ -33,10 +34,6 @@ def unpacked(value: Any, count: int, star: int | None) -> Any:
 def _taken(elements: Generated, count: int) -> Any:
     """The elements that Python takes for some targets. It asks for one more, to see the end."""
     return unpacked(RUN.models.to_list(RUN.models.sliced(elements, count + 1)), count, None)
-
-
-def _unknown_parts(count: int, star: int | None, rest: type) -> tuple[Any, ...]:
-    return tuple(Unknown(rest if place == star else None) for place in range(count))
 
 
 def _parts_of_list(values: SymbolicList, count: int, star: int | None) -> tuple[Any, ...] | None:
@@ -62,13 +59,9 @@ class _Parts:
     def __getattr__(self, name: str) -> tuple[Any, ...] | None:
         kind, number_of_parts, position = name.split("_")
         count, star = int(number_of_parts), int(position) if position else None
-        if type(self._value) is SymbolicList:
-            return _parts_of_list(self._value, count, star) if kind == "list" else None
-        rest = list if kind == "list" else dict
-        return _unknown_parts(count, star, rest) if RUN.guess() else None
+        return _parts_of_list(self._value, count, star) if kind == "list" else None
 
 
-define(Unknown, ("parts",), lambda _: property(_Parts))  # type: ignore[arg-type, return-value]
 define(SymbolicList, ("parts",), lambda _: property(_Parts))  # type: ignore[arg-type, return-value]
 
 
@@ -84,9 +77,7 @@ class Open(metaclass=_Testing):
 
     @staticmethod
     def test(value: Any) -> bool:
-        """Whether a value is a list of unknown length, or may be any container."""
-        if type(value) is Unknown:
-            return value.kind not in (str, float, bytes)
+        """Whether a value is a list of unknown length."""
         return type(value) is SymbolicList and not value.is_known
 
 
@@ -108,7 +99,8 @@ class Followed(int, metaclass=_Testing):
     def test(value: Any) -> bool:
         """Refuse a value whose structure is not known."""
         is_container = type(value) is SymbolicSubset and value.kind in (list, dict)
-        if is_container or (type(value) is Unknown and Open.test(value)):
+        is_vague = type(value) is Unknown and value.kind is None
+        if is_container or is_vague or type(value) in (UnknownContainer, UnorderedList):
             value.refuse()
         return True
 

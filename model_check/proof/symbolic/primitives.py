@@ -3,24 +3,29 @@
 import bisect
 from collections import deque
 from collections.abc import Callable, Iterable
+from itertools import pairwise
+from types import NoneType
 from typing import Any, NoReturn
 
-from model_check.proof.interpreter.terms import disjunction, maximum, minimum, term_of
+from model_check.proof.interpreter.terms import TRUE, disjunction, maximum, minimum, term_of
 from model_check.proof.symbolic.arithmetic import greater, lesser
 from model_check.proof.symbolic.branches import with_merged_paths
 from model_check.proof.symbolic.classes import is_rewritten
-from model_check.proof.symbolic.descriptions import ATOMS
+from model_check.proof.symbolic.descriptions import AnyOrder
 from model_check.proof.symbolic.encodings import convert_text
 from model_check.proof.symbolic.errors import real_call
-from model_check.proof.symbolic.execution import RUN, ArbitraryError, Interruption
-from model_check.proof.symbolic.iteration import ANY_ORDER, SymbolicRange, opened
+from model_check.proof.symbolic.execution import RUN, Interruption
+from model_check.proof.symbolic.iteration import SymbolicRange, opened
 from model_check.proof.symbolic.lists import SymbolicList
 from model_check.proof.symbolic.operations import is_stand_in, item
-from model_check.proof.symbolic.scalars import Number, any_integer, index_term, number
-from model_check.proof.symbolic.stand_ins import Store
-from model_check.proof.symbolic.subsets import undecided
+from model_check.proof.symbolic.orders import refuse_order
+from model_check.proof.symbolic.scalars import Choice, Number, any_integer, index_term, number
+from model_check.proof.symbolic.stand_ins import Unknown
+from model_check.proof.symbolic.subsets import real, undecided
+from model_check.proof.symbolic.unknown_containers import UnknownContainer
+from model_check.proof.symbolic.unordered_lists import UnorderedList, in_one_order, unordered_parts
 
-__all__ = ["any_integer", "convert_text", "item", "opened"]
+__all__ = ["any_integer", "convert_text", "in_one_order", "item", "opened"]
 
 
 def are_integers(*values: object) -> bool:
@@ -40,9 +45,11 @@ def is_of_class(value: object, kind: type) -> bool:
 
 def is_scalar(value: object) -> bool:
     """Whether JSON has a value as it is, and it has no parts."""
-    if is_stand_in(value):
-        return not issubclass(type(value), Store)
-    return type(value) in ATOMS or isinstance(value, int | str)
+    if type(value) is Choice:
+        return RUN.decide(value.satisfies(is_scalar, TRUE))
+    if type(value) is UnknownContainer or (type(value) is Unknown and value.kind is None):
+        value.refuse()
+    return issubclass(value.__class__, int | float | str | NoneType)
 
 
 def is_indexed(value: object) -> bool:
@@ -162,9 +169,31 @@ def as_real_set(values: Any, kind: type) -> Any:
     return kind(members)
 
 
-def assume_no_order() -> None:
-    """Note that the code iterates over a set."""
-    RUN.assumptions[ANY_ORDER] = None
+def in_any_order(values: Any) -> Any:
+    """The elements of a list of known length, as those of a set."""
+    return SymbolicList([AnyOrder(values.items)]) if len(values.items) > 1 else values
+
+
+def extend_in_any_order(target: Any, values: object) -> bool:
+    """Extend a list by values whose order is not known, and return whether they are such."""
+    parts = unordered_parts(real(values))
+    if parts is not None:
+        RUN.require_writable(target).parts = [*target.parts, *parts]
+    return parts is not None
+
+
+def has_order(values: object) -> bool:
+    """Whether the order of a list is known."""
+    return type(values) is not UnorderedList
+
+
+def require_no_ties(keys: Any, *, are_elements: bool) -> None:
+    """Refuse sorted keys of which two could change their places, unless nothing would show it."""
+    kinds = {each.__class__ for each in keys.items}
+    if not (are_elements and kinds in ({int}, {str}, {bytes})):
+        for one, other in pairwise(keys.items):
+            if not one < other:
+                refuse_order()
 
 
 def refuse_listed_set() -> NoReturn:
@@ -226,8 +255,6 @@ def is_caught(error: BaseException, kinds: Any) -> bool:
     """Whether a handler for some classes of exceptions takes this one."""
     if isinstance(error, Interruption):
         return False
-    if isinstance(error, ArbitraryError):
-        return RUN.guess()
     is_taken = isinstance(error, kinds)
     # Python names a variable without a value otherwise in the function for the body of a loop.
     if isinstance(error, NameError) and (is_taken or issubclass(UnboundLocalError, kinds)):

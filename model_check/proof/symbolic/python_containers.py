@@ -229,18 +229,17 @@ class ListedSet(Collection[Any]):
         return value in self.members
 
     def __iter__(self) -> Iterator[Any]:
-        primitives.assume_no_order()
-        yield from self._distinct()
+        yield from primitives.in_any_order(self._distinct())
 
     def __or__(self, other: Iterable[Any]) -> ListedSet:
         if not isinstance(other, set | frozenset):
             return NotImplemented
-        return ListedSet([*self.members, *members_of(other)], self.kind)
+        return ListedSet(primitives.in_one_order([*self.members, *members_of(other)]), self.kind)
 
     def __ror__(self, other: Iterable[Any]) -> ListedSet:
         if not isinstance(other, set | frozenset):
             return NotImplemented
-        return ListedSet([*other, *self.members], type(other))
+        return ListedSet(primitives.in_one_order([*other, *self.members]), type(other))
 
     def _refuse(self, *_: object) -> Any:
         primitives.refuse_listed_set()

@@ -97,6 +97,8 @@ def method_of_text(text: Any, name: str) -> Any:
 
 def extend(target: Any, values: Iterable[Any]) -> None:
     """`list.extend`."""
+    if primitives.extend_in_any_order(target, values):
+        return
     for value in values:
         target.append(value)
 
@@ -110,7 +112,7 @@ def to_list(values: Iterable[Any]) -> Any:
 
 def to_set(values: Iterable[Any], kind: type = set) -> Any:
     """`set` and `frozenset`."""
-    elements = to_list(members_of(values))
+    elements = primitives.in_one_order(to_list(members_of(values)))
     members = primitives.as_real_set(elements, kind)
     return ListedSet(elements, kind) if members is None else members
 
@@ -302,6 +304,8 @@ def sorted_list(values: Iterable[Any], /, *, key: Any = None, reverse: bool = Fa
     if key is None and not reverse and (members := primitives.sorted_subset(values)) is not None:
         return members
     elements = to_list(values)
+    if not primitives.has_order(elements):
+        return _sorted_members(elements, key, bool(reverse))
     keys = None if key is None else [called(key, each) for each in elements]
     if primitives.has_known_length(elements):
         return called(primitives.in_order, elements, keys, reverse=bool(reverse))
@@ -309,6 +313,21 @@ def sorted_list(values: Iterable[Any], /, *, key: Any = None, reverse: bool = Fa
     if not all_of(primitives.is_plainly_ordered(*pair) and pair[0] < pair[1] for pair in pairs):
         primitives.refuse_sorting()
     return elements[::-1] if reverse else elements
+
+
+def _sorted_members(elements: Any, key: Any, reverse: bool) -> Any:
+    """`sorted` of a list whose order is not known. That order would decide a tie."""
+    if key is None:
+        keys = members = primitives.in_one_order(elements)
+    else:
+        pairs = primitives.in_one_order([(called(key, each), each) for each in elements])
+        keys, members = [each[0] for each in pairs], [each[1] for each in pairs]
+    if not primitives.has_known_length(members):
+        primitives.refuse_sorting()
+    result = called(primitives.in_order, members, None if key is None else keys, reverse=False)
+    ordered_keys = result if key is None else primitives.in_order(keys, None, reverse=False)
+    primitives.require_no_ties(ordered_keys, are_elements=key is None)
+    return result[::-1] if reverse else result
 
 
 def sort(values: Any, /, *, key: Any = None, reverse: bool = False) -> None:

@@ -19,6 +19,7 @@ from model_check.proof.interpreter.terms import (
 )
 from model_check.proof.symbolic.descriptions import (
     NO_ROWS,
+    AnyOrder,
     Compound,
     Constant,
     Description,
@@ -70,7 +71,7 @@ def _is_compared_plainly(value: Description) -> bool:
             }
         case Compound(kind=type() as kind):
             owner = next(each for each in kind.__mro__ if "__eq__" in vars(each))
-            return kind is dict or owner in (tuple, list)
+            return kind is dict or (owner in (tuple, list) and kind is not AnyOrder)
         case Constant() | OneOf() if one_of := as_one_of(value):
             return all(type(it.value) in (int, str, type(None)) for _, it in one_of.options)
         case _:
@@ -81,12 +82,19 @@ def _sameness(first: Description, second: Description, in_doubt: Sym) -> Sym:
     match first, second:
         case Rows(), Rows():
             return _of_rows(first, second, in_doubt)
+        case Compound(), Compound() if _has_any_order(first) or _has_any_order(second):
+            return in_doubt
         case Compound(), Compound() if (first.kind, first.keys) == (second.kind, second.keys):
             return _of_parts(first.parts, second.parts, in_doubt)
         case _ if _is_vague(first) or _is_vague(second):
-            return TRUE if first == second and not isinstance(first, Opaque) else in_doubt
+            is_told = not any(isinstance(each, Opaque) for each in within_description(first))
+            return TRUE if is_told and first == second else in_doubt
         case _:
             return _of_leaves(first, second)
+
+
+def _has_any_order(value: Compound) -> bool:
+    return any(isinstance(each, Compound) and each.kind is AnyOrder for each in value.parts)
 
 
 def _is_vague(value: Description) -> bool:

@@ -8,8 +8,10 @@ import math
 import numbers
 import operator
 from collections.abc import Callable
+from datetime import timedelta
+from enum import Flag
 from functools import cache
-from typing import Any, NoReturn
+from typing import Any, NamedTuple, NoReturn
 
 from model_check.proof.interpreter.terms import (
     FALSE,
@@ -26,9 +28,11 @@ from model_check.proof.symbolic.descriptions import (
     Integer,
     OneOf,
     code_of,
+    domain_of_term,
     is_option,
     kind_of,
 )
+from model_check.proof.symbolic.domains import ANY_TEXT
 from model_check.proof.symbolic.errors import deliberate, real_call
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.stand_ins import (
@@ -38,6 +42,7 @@ from model_check.proof.symbolic.stand_ins import (
     StandIn,
     Unknown,
     define,
+    remembered,
 )
 
 MOST_VALUES = 12
@@ -124,6 +129,10 @@ class Number(StandIn):
     def __class__(self) -> type:
         return int
 
+    def as_unknown(self) -> Unknown:
+        """An `Unknown` whose identity is its term."""
+        return Unknown.of(domain_of_term(self.term), self.term)
+
     def refuse(self, *_: object) -> NoReturn:
         """Refuse an operation that needs a real integer."""
         RUN.refuse(
@@ -171,7 +180,7 @@ class Number(StandIn):
         return number(-self.term - 1)
 
     def __round__(self, digits: int | None = None) -> Any:
-        return self if digits is None or digits >= 0 else any_integer()
+        return self if digits is None or RUN.decide(index_term(digits) >= 0) else any_integer()
 
     def __abs__(self) -> Any:
         return number(greater(self.term, -self.term))
@@ -179,11 +188,13 @@ class Number(StandIn):
     def __getattr__(self, name: str) -> Any:
         if name.startswith("__") or not hasattr(0, name):
             raise deliberate(AttributeError(f"'int' object has no attribute {name!r}"))
-        return getattr(Unknown(int), name)
+        return getattr(self.as_unknown(), name)
 
 
 def _computed(name: str, left: Any, right: Any) -> Any:
     """The result of an arithmetic operator, one of whose operands is a `Number`."""
+    if name in BITWISE and any(issubclass(type(each), Flag) for each in (left, right)):
+        (left if type(left) is Number else right).refuse()  # the result is a flag
     one, other = term_from(left), term_from(right)
     if one is not None and other is not None:
         if name in ("add", "sub"):
@@ -193,31 +204,24 @@ def _computed(name: str, left: Any, right: Any) -> Any:
         term = with_constant(name, one, other.data) if other.op == "number" else None
         if term is not None:
             return number(term)
-    elif not all(isinstance(each, numbers.Number | str) for each in (left, right)):
+    elif not all(type(each) in _OPERANDS for each in (left, right)):
         return NotImplemented
-    elif name not in ("mul", "mod") and any(isinstance(each, str) for each in (left, right)):
-        raise deliberate(TypeError(f"unsupported operand types for {name}: 'str' and 'int'"))
-    if Unknown in (type(left), type(right)):
-        return Unknown(float if float in (left.__class__, right.__class__) else None)
     return _computed_by_cases(name, left, right)
 
 
 def _computed_by_cases(name: str, left: Any, right: Any) -> Any:
+    one, other = term_from(left), term_from(right)
     operands = [each.decided() if type(each) is Number else each for each in (left, right)]
     if not any(each is None for each in operands):
         return real_call(getattr(operator, f"__{name}__"), *operands)
-    if name in ("truediv", "floordiv", "mod") and not isinstance(left, str) and not right:
+    if one is None or other is None or name in ("truediv", "pow", "lshift"):
+        unknowns = [each.as_unknown() if type(each) is Number else each for each in (left, right)]
+        return getattr(operator, f"__{name}__")(*unknowns)
+    if name in ("floordiv", "mod") and not right:
         raise deliberate(ZeroDivisionError("division by zero"))
-    if name in ("lshift", "rshift") and right < 0:
+    if name == "rshift" and right < 0:
         raise deliberate(ValueError("negative shift count"))
-    if name == "pow" and left == 0 and right < 0:
-        raise deliberate(ZeroDivisionError("0 cannot be raised to a negative power"))
-    kinds = {left.__class__, right.__class__}
-    if name in ("truediv", "pow") or kinds - {int, bool}:
-        if str in kinds:
-            return Unknown(str)
-        return Unknown(None if name == "pow" else float)
-    return any_integer()
+    return remembered((name, one, other), any_integer)
 
 
 def _compared(name: str, left: Number, right: object) -> Any:
@@ -236,6 +240,8 @@ def _compared(name: str, left: Number, right: object) -> Any:
     return RUN.decide(getattr(operator, name)(left.term, other))
 
 
+_OPERANDS = (Number, float, str, bytes, timedelta)
+"""A `Number` leaves an operation with any other value, but for an integer, to that value."""
 _OPERATORS = (*ARITHMETIC, *BITWISE)
 _REFLECTED = tuple(f"r{name}" for name in _OPERATORS)
 define(Number, _OPERATORS, lambda name: lambda self, other: _computed(name, self, other))
@@ -253,6 +259,12 @@ def choice(one_of: OneOf) -> Any:
     if len(one_of.options) == 1 and not one_of.may_be_text:
         return one_of.options[0][1].value
     return Choice(one_of)
+
+
+class TextCode(NamedTuple):
+    """The `Unknown.identity` of a `Choice` that is a string."""
+
+    code: Sym
 
 
 class Choice(StandIn):
@@ -296,12 +308,19 @@ class Choice(StandIn):
         if (term := term_from(self)) is not None and kind_of(self.one_of) is int:
             return number(term)
         value = self.decided()
-        return Unknown(str) if type(value) is Choice else value
+        return value.as_unknown() if type(value) is Choice else value
+
+    def as_unknown(self) -> Unknown:
+        """An `Unknown` for the string that `decided` has left."""
+        return Unknown.of(ANY_TEXT, TextCode(self.one_of.code))
 
     def equals(self, other: object) -> Sym | None:
         """Whether it equals another value; None if that is for the other value to say."""
         own = self.one_of
         if type(other) is Choice and own.may_be_text and other.one_of.may_be_text:
+            options = (option.value for _, option in (*own.options, *other.one_of.options))
+            if any(each is not None and type(each) is not str for each in options):
+                return TRUE if self.decided() == other.decided() else FALSE  # 1 equals True
             return own.code.equals(other.one_of.code)
         if type(other) is Choice:
             closed, rest = (other, self) if own.may_be_text else (self, other)
@@ -314,7 +333,7 @@ class Choice(StandIn):
             return disjunction(
                 own.code.equals(code) & other.term.equals(int(option.value))
                 for code, option in own.options
-                if isinstance(option.value, int)
+                if isinstance(option.value, int | float) and option.value % 1 == 0
             )
         is_constant = not isinstance(other, StandIn) and is_option(other)
         return self._equals_constant(other) if is_constant else None
@@ -330,9 +349,15 @@ class Choice(StandIn):
 
     def __eq__(self, other: object) -> bool:
         if (holds := self.equals(other)) is not None:
-            return RUN.decide(holds)
-        if isinstance(other, str):  # a string that was encoded or built
-            return RUN.guess()
+            is_equal = RUN.decide(holds)
+            if is_equal and type(other) is str and self.one_of.may_be_text:
+                RUN.answers[TextCode(self.one_of.code), "value"] = other
+            return is_equal
+        if isinstance(other, StandIn) and other.__class__ in (
+            str,
+            bytes,
+        ):  # it was encoded or built
+            return bool(self._operand() == other)
         return NotImplemented
 
     def __ne__(self, other: object) -> bool:

@@ -5,13 +5,22 @@ value, so `isinstance` is right. Every operation that a stand-in does not model 
 silently gives the result for some other value.
 """
 
-from collections import Counter, OrderedDict, defaultdict, deque
-from collections.abc import Callable
-from functools import partial
+import math
+from collections.abc import Callable, Hashable
+from dataclasses import replace
 from typing import Any, ClassVar, NoReturn
 
-from model_check.proof.symbolic.descriptions import Description, Opaque
-from model_check.proof.symbolic.execution import RUN, ArbitraryError, Place, Refused
+from model_check.proof.symbolic.descriptions import (
+    AnyOrder,
+    Description,
+    Integer,
+    Opaque,
+    domain_of,
+    opaque,
+    within_description,
+)
+from model_check.proof.symbolic.domains import CONTAINERS, LARGEST_COUNT, Domain, domain_of_kind
+from model_check.proof.symbolic.execution import RUN, Refused
 
 ARITHMETIC = ("add", "sub", "mul", "truediv", "floordiv", "mod", "pow")
 BITWISE = ("and", "or", "xor", "lshift", "rshift")
@@ -23,17 +32,7 @@ MUTATING_METHODS = frozenset(
     __ior__ __isub__ __ixor__ __missing__ __setitem__""".split()  # noqa: SIM905 - shorter so
 )
 """The methods by which the built-in containers change."""
-CONTAINERS = (list, dict, set, deque, defaultdict, Counter, OrderedDict)
-
-_DATA_METHODS = frozenset(
-    {name for kind in (*CONTAINERS, str, bytes, int, float) for name in dir(kind)}
-    | {"digest", "hexdigest", "isoformat", "strftime", "timestamp", "total_seconds", "group"}
-) - {"hex", "real", "imag", "default_factory"}
-_TEXT_METHODS = frozenset({"strip", "lower", "upper", "format", "join", "replace", "hexdigest"})
-_NO_RAISE = (
-    "No exception is raised by an operation on data whose content the proof does not follow, such "
-    "as the text of a command."
-)
+_FEW_DIGITS = "No number has over 4,300 digits, which is the most that Python turns into text."
 
 
 class StandIn:
@@ -44,6 +43,10 @@ class StandIn:
     def description(self) -> Description:
         """The description of a stand-in that has no parts."""
         raise NotImplementedError
+
+    def as_unknown(self) -> Any:
+        """An `Unknown` for a number or a text, for operations that do not follow it; or itself."""
+        return self
 
     def refuse(self, *_: object) -> NoReturn:
         """Refuse an operation that is not modelled."""
@@ -73,37 +76,69 @@ def define(kind: type, names: tuple[str, ...], method: Callable[[str], Callable[
         setattr(kind, f"__{name}__", method(name))
 
 
-def may_raise(assumption: str = _NO_RAISE) -> None:
-    """Take a path on which an operation raises any exception, if something may catch that. For an
-    exception that nothing catches, the verdict has the ``assumption``."""
-    RUN.assumptions[assumption] = None
-    if RUN.handlers and not RUN.chance and RUN.guess():
-        raise ArbitraryError
+def remembered[T](question: tuple[Any, ...], compute: Callable[[], T]) -> T:
+    """The result of ``compute``, which is called only the first time that a path asks this."""
+    if question not in RUN.answers:
+        RUN.answers[question] = compute()
+    answer: T = RUN.answers[question]
+    return answer
 
 
-def may_be_too_long() -> None:
-    """Note that unknowns become text. Python raises an exception for an integer of many digits."""
-    may_raise("No number has over 4,300 digits, which is the most that Python turns into text.")
+def may_be_too_long(value: Description) -> None:
+    """Note that a value becomes text. Python raises an exception for an integer of many digits."""
+    for part in within_description(value):
+        if isinstance(part, Integer | Opaque):
+            RUN.assumptions[_FEW_DIGITS] = None
+        if isinstance(part, Integer) and math.isinf(domain_of(part).bound):
+            RUN.refuse("the text of a number with hundreds of digits", "Use smaller constants.")
 
 
 class Unknown(StandIn):
-    """Plain data of any content. Each question about it may have either answer.
+    """Any value of a domain. `unknowns` and `unknown_methods` define its operations.
 
-    One without a `kind` may have come out of a container, and so be an object that the code also
-    holds elsewhere. It must not be changed or called.
+    Unless its domain has only scalars, it may be an object that the code also holds elsewhere. Such
+    a one can only be stored, shown, and compared for equality.
     """
 
-    __slots__ = ("kind", "origin")
-    kind: type | None
-    origin: Place | None
+    __slots__ = ("identity", "opaque")
+    opaque: Opaque
+    identity: Hashable
+    """Equal only for stand-ins of the same value."""
 
-    def __init__(self, kind: type | None = None, origin: Place | None = None) -> None:
-        object.__setattr__(self, "kind", kind)
-        object.__setattr__(self, "origin", origin or RUN.place())
+    def __init__(self, kind: type | None = None) -> None:
+        """Any value of a class. A float is finite, as the reading of a clock is."""
+        values = domain_of_kind(kind)
+        values = replace(values, bound=min(values.bound, LARGEST_COUNT))
+        self._become(opaque(values, RUN.place()), None)
+
+    def _become(self, description: Opaque, identity: Hashable) -> Unknown:
+        object.__setattr__(self, "opaque", description)
+        object.__setattr__(self, "identity", object() if identity is None else identity)
+        return self
+
+    @staticmethod
+    def of(values: Domain, identity: Hashable = None) -> Unknown:
+        """Any value of a domain."""
+        return object.__new__(Unknown)._become(opaque(values, RUN.place()), identity)
+
+    @staticmethod
+    def described_by(description: Opaque) -> Unknown:
+        """Any value with a description."""
+        return object.__new__(Unknown)._become(description, None)
+
+    @property
+    def kind(self) -> type | None:
+        """Its class; None if it may have several."""
+        return self.opaque.kind
+
+    @property
+    def domain(self) -> Domain:
+        """The values that it may have."""
+        return self.opaque.values
 
     def description(self) -> Opaque:
-        """An `Opaque` of its kind."""
-        return Opaque(self.kind, origin=self.origin)
+        """Its `Opaque`."""
+        return self.opaque
 
     @property  # type: ignore[misc]
     def __class__(self) -> type:
@@ -113,62 +148,10 @@ class Unknown(StandIn):
         """Refuse an operation that needs the content."""
         RUN.refuse(
             "this use of a value whose content the proof does not follow",
-            "Texts that are built or taken apart, times, and dicts with ever new keys may only be "
-            "stored, logged and compared. Keep terms and indexes as integers, and the log as a "
+            "Of texts that are built or taken apart, times, and dicts with ever new keys, it knows "
+            "only the classes. Keep terms and indexes as integers, and the log as a "
             "list, and encode messages with `json`, `pickle` or `repr`.",
         )
-
-    def __bool__(self) -> bool:
-        return RUN.guess()
-
-    def __getitem__(self, key: object) -> Unknown:
-        may_raise()
-        keeps_kind = self.kind is str or (isinstance(key, slice) and self.kind in (list, bytes))
-        return Unknown(self.kind if keeps_kind else None)
-
-    def __setitem__(self, key: object, value: object) -> None:
-        self._change()
-
-    def __delitem__(self, key: object) -> None:
-        self._change()
-
-    def _change(self) -> None:
-        if self.kind not in CONTAINERS:
-            self.refuse()
-        may_raise()
-
-    def __getattr__(self, name: str) -> Any:
-        if name.startswith("__"):
-            raise AttributeError(name)
-        if name in _DATA_METHODS:
-            return partial(self.call_method, name)
-        may_raise()
-        return Unknown()
-
-    def call_method(self, name: str, /, *arguments: object, **keywords: object) -> Unknown | None:
-        """Call one of the methods of the built-in types."""
-        require_no_function(*arguments, *keywords.values())
-        if name in MUTATING_METHODS:
-            self._change()
-            return Unknown() if name.startswith("pop") or name == "setdefault" else None
-        may_raise()
-        if self.kind in (str, bytes) and name in ("encode", "decode"):
-            return Unknown(bytes if name == "encode" else str)
-        keeps_kind = name == "copy" or (name in _TEXT_METHODS and self.kind is str)
-        return Unknown(self.kind if keeps_kind else None)
-
-    def _combined(self, other: object) -> Unknown:
-        kinds = {self.kind, other.__class__}
-        if kinds <= {int, float}:
-            return Unknown(float if float in kinds else None)
-        if kinds != {str}:
-            may_raise()
-        return Unknown(self.kind if len(kinds) == 1 else None)
-
-    def _combined_in_place(self, other: object) -> Unknown:
-        if self.kind is None and other.__class__ not in (int, float, str, bytes, Unknown):
-            self.refuse()
-        return self if self.kind in CONTAINERS else self._combined(other)
 
     def __hash__(self) -> int:
         try:
@@ -180,21 +163,9 @@ class Unknown(StandIn):
             raise
 
 
-def require_no_function(*values: object) -> None:
-    """Refuse a function of the user's among values that go to an operation that is not followed."""
-    for value in values:
-        if not isinstance(value, StandIn | type) and callable(value):
-            Unknown().refuse()
-
-
-_REFLECTED = tuple(f"r{name}" for name in (*ARITHMETIC, *BITWISE))
-define(Unknown, (*ARITHMETIC, *BITWISE, *_REFLECTED), lambda _: Unknown._combined)
-define(Unknown, ("iadd", "isub", "imul", "ior", "iand"), lambda _: Unknown._combined_in_place)
-define(Unknown, ("neg", "pos", "abs"), lambda _: lambda self: Unknown(self.kind))
-define(Unknown, (*ORDERINGS, "eq", "ne", "contains"), lambda _: lambda *_: RUN.guess())
 define(
     Unknown,
-    ("iter", "len", "index", "float", "call", "setattr", "delattr", "enter"),
+    ("iter", "len", "index", "float", "call", "setattr", "delattr", "setitem", "delitem", "enter"),
     lambda _: lambda self, *_, **__: self.refuse(),
 )
 
@@ -210,15 +181,43 @@ class Store(StandIn):
         Store.classes[made_as] = cls
 
 
+class UnknownStore(Store):
+    """The content of a container that is not followed."""
+
+    __slots__ = ("state",)
+
+    def __init__(self, state: Unknown) -> None:
+        self.state = state
+        """It stands for the whole content. Each change puts a new one in its place."""
+
+
 class ListStore(Store):
     """The content of a list, a tuple or a deque."""
 
     __slots__ = ("items", "kind")
+    items: list[Any]
 
     def __init__(self, items: list[Any], kind: type = list) -> None:
         """Each of ``items`` is an element, or `Rows` for any number of them."""
-        self.items = items
         self.kind = kind
+        self.parts = items
+
+    @property
+    def parts(self) -> list[Any]:
+        """Its items, of which some may be an `AnyOrder`. A list with such a part changes its class
+        for one that does not show `items`, so that no operation takes the part for an element."""
+        parts: list[Any] = _ITEMS.__get__(self)
+        return parts
+
+    @parts.setter
+    def parts(self, parts: list[Any]) -> None:
+        _ITEMS.__set__(self, parts)
+        kind = Store.classes["unordered" if AnyOrder in map(type, parts) else "list"]
+        if type(self) is not kind:
+            vars(object)["__class__"].__set__(self, kind)
+
+
+_ITEMS = vars(ListStore)["items"]
 
 
 class SubsetStore(Store):

@@ -5,7 +5,7 @@ path. For any other operation, its keys are decided, and a real container takes 
 """
 
 import operator
-from collections.abc import Callable, Iterable, Iterator, Set
+from collections.abc import Callable, Iterable, Iterator
 from itertools import permutations
 from typing import Any
 
@@ -13,6 +13,7 @@ from model_check.proof.interpreter.terms import FALSE, TRUE, disjunction, indica
 from model_check.proof.symbolic.errors import deliberate, real_call
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.lists import SymbolicList
+from model_check.proof.symbolic.orders import require_order
 from model_check.proof.symbolic.scalars import Choice, Number, decided, number
 from model_check.proof.symbolic.stand_ins import (
     MUTATING_METHODS,
@@ -105,7 +106,7 @@ class SymbolicSubset(SubsetStore, made_as="subset"):
 
     def __iter__(self) -> Iterator[Any]:
         elements: Iterable[Any] = self.decided()
-        return iter(elements)
+        return iter(require_order(elements))
 
     def __len__(self) -> int:
         return len(self.decided())
@@ -145,12 +146,14 @@ class SymbolicSubset(SubsetStore, made_as="subset"):
             if arguments[0] not in self:
                 self[arguments[0]] = arguments[1]
             return self[arguments[0]]
-        if self.real is None and not keywords and name in ("copy", "clear"):
+        if self.real is None and not (arguments or keywords) and name in ("copy", "clear"):
             if name == "copy":
                 return self.converted(self.kind)
             self.real = self._container([])
             return None
-        is_on_key = name in ("add", "discard", "append", "get") and arguments and not keywords
+        most = 2 if name == "get" else 1
+        is_on_key = name in ("add", "discard", "append", "get") and 0 < len(arguments) <= most
+        is_on_key = is_on_key and not keywords
         key = self._key(arguments[0]) if is_on_key else None
         if key is None or (name == "append" and key in self):
             return RUN.models.called(getattr(self.decided(), name), *arguments, **keywords)
@@ -160,16 +163,16 @@ class SymbolicSubset(SubsetStore, made_as="subset"):
         self.is_sorted = False
         return None
 
-    def _formulas_of(self, other: object) -> dict[Any, Any] | None:
+    def _formulas_of(self, other: Any) -> dict[Any, Any] | None:
         """Whether another set has each key; None if it is no set, or has further members."""
         if type(other) is SymbolicSubset and other.real is None:
             is_alike = other.kind in _SETS and other.has.keys() == self.has.keys()
             return other.has if is_alike else None
         other = other.real if type(other) is SymbolicSubset else other
-        if not isinstance(other, Set):
+        if type(other) not in _SETS:
             return None
         members = {decided(each) for each in other}
-        is_within = members <= self.has.keys()
+        is_within = members <= self.has.keys() and all(type(it) in (int, str) for it in members)
         return {key: TRUE if key in members else FALSE for key in self.has} if is_within else None
 
     def _combined(self, name: str, other: Any, *, is_reflected: bool = False) -> Any:
@@ -177,7 +180,8 @@ class SymbolicSubset(SubsetStore, made_as="subset"):
         theirs = self._formulas_of(other) if is_open else None
         if theirs is None:
             operands = [self.decided(), other.decided() if type(other) is SymbolicSubset else other]
-            return getattr(operator, f"__{name}__")(*operands[:: -1 if is_reflected else 1])
+            function = getattr(operator, f"__{name}__")
+            return real_call(function, *operands[:: -1 if is_reflected else 1])
         is_of_other_kind = is_reflected and other.__class__ in _SETS
         result = SymbolicSubset(other.__class__ if is_of_other_kind else self.kind)
         for key, has in self.has.items():
@@ -194,7 +198,9 @@ class SymbolicSubset(SubsetStore, made_as="subset"):
             self.has = self._combined(name, other).has
         else:
             operand = other.decided() if type(other) is SymbolicSubset else other
-            getattr(operator, f"__i{name}__")(self.decided(), operand)
+            own = self.decided()
+            result = real_call(getattr(operator, f"__i{name}__"), own, operand)
+            return self if result is own else result
         return self
 
     __hash__ = StandIn.__hash__

@@ -5,24 +5,25 @@ as ``__repr__`` of the user's classes are still called, since they may raise or 
 """
 
 import operator
-from collections.abc import Callable, Iterator
+import re
+from collections.abc import Callable, Iterable, Iterator
+from dataclasses import replace
+from enum import Enum
 from itertools import product
 from typing import Any
 
+from model_check.proof.interpreter.terms import ONE, TRUE, disjunction, term_of
 from model_check.proof.symbolic.branches import with_merged_paths
-from model_check.proof.symbolic.descriptions import ATOMS, Rows, kind_of
-from model_check.proof.symbolic.encodings import (
-    REPR,
-    Encoded,
-    copy_of,
-    is_rebuilt_from_repr,
-    written,
-)
+from model_check.proof.symbolic.copies import is_rebuilt_from_repr, own_method
+from model_check.proof.symbolic.descriptions import ATOMS, OneOf, Opaque, Rows, domain_of, opaque_of
+from model_check.proof.symbolic.domains import ANY_TEXT, ANYTHING, AnyObject
+from model_check.proof.symbolic.encodings import REPR, Encoded, written
 from model_check.proof.symbolic.errors import deliberate, real_call
-from model_check.proof.symbolic.execution import RUN
+from model_check.proof.symbolic.execution import RUN, note_traceback
 from model_check.proof.symbolic.formulas import POSITION, always, within
-from model_check.proof.symbolic.heap import is_constant
+from model_check.proof.symbolic.heap import copy_described, element_of, is_constant
 from model_check.proof.symbolic.objects import contents
+from model_check.proof.symbolic.orders import is_unordered
 from model_check.proof.symbolic.scalars import Choice, Number
 from model_check.proof.symbolic.stand_ins import (
     StandIn,
@@ -31,18 +32,15 @@ from model_check.proof.symbolic.stand_ins import (
     Unknown,
     may_be_too_long,
 )
+from model_check.proof.symbolic.unknowns import narrowed, refuse
+from model_check.proof.symbolic.unordered_lists import in_one_order
 
 _SHOWING = ("__format__", "__str__", "__repr__")
 _AGAIN = object()
 
 
 def _own_method(value: object, names: tuple[str, ...] = _SHOWING) -> str | None:
-    """The first of these methods that the user's code defines for a value."""
-    for name in names:
-        code = getattr(getattr(type(value), name, None), "__code__", None)
-        if code and code.co_filename in RUN.files:
-            return name
-    return None
+    return own_method(type(value), names)
 
 
 def _is_of_object(value: object, name: str) -> bool:
@@ -52,7 +50,10 @@ def _is_of_object(value: object, name: str) -> bool:
 
 def _shown_within(value: Any, seen: dict[int, object]) -> Iterator[Any]:
     """A value, and all that its `repr` shows. An object that is met again is given as `_AGAIN`."""
-    if type(value) in ATOMS or type(value) is Rows:
+    if type(value) in ATOMS:
+        return
+    if type(value) is Rows:
+        yield value
         return
     if id(value) in seen:
         yield _AGAIN
@@ -66,93 +67,172 @@ def _shown_within(value: Any, seen: dict[int, object]) -> Iterator[Any]:
 
 
 def _call_own(value: object, name: str) -> Any:
-    arguments = ("",) if name == "__format__" else ()
-    return with_merged_paths(lambda: getattr(value, name)(*arguments), is_pure=True)
+    def call() -> Any:
+        text = getattr(value, name)(*[""] * (name == "__format__"))
+        if not issubclass(text.__class__, str):
+            RUN.refuse(f"a `{name}` that may return no string", "Let it return one.")
+        return text
+
+    return with_merged_paths(call, is_pure=True)
 
 
 def show(*values: object, **_: object) -> None:
     """Have the effects of making a text of these values, as a logger does."""
     for value in values:
         for part in _shown_within(value, {}):
-            if name := _own_method(part):
-                _call_own(part, name)
+            if type(part) is Rows:
+                _show_rows(part)
+            elif type(part) in (Unknown, Encoded, Choice):
+                _require_shown_plainly(part)
+            for name in _SHOWING:
+                if _own_method(part, (name,)):
+                    _show_by(part, name)
 
 
-def printed(*values: object, **_: object) -> None:
-    """`print`. Unlike a logger, it passes on an exception."""
+def _show_by(value: object, name: str) -> None:
+    """Call a method that Python may or may not call here. So it must raise nothing."""
+    try:
+        _call_own(value, name)
+    except Exception as error:
+        what = f"a `{name}` that may raise {type(error).__name__}"
+        RUN.refuse(
+            what, "Let it only show the fields.", next(reversed(note_traceback(error)), None)
+        )
+
+
+def _require_shown_plainly(value: Any) -> None:
+    if type(value) is Choice:
+        if any(_own_method(option.value) for _, option in value.one_of.options):
+            with_merged_paths(lambda: show(value.decided()))
+    elif type(value) is Unknown and AnyObject in value.domain.kinds | value.opaque.keys.kinds:
+        value.refuse()
+
+
+def _show_rows(rows: Rows) -> None:
+    """The methods change nothing, so any one element stands for all."""
+
+    def show_any() -> None:
+        if RUN.decide(rows.length > 0):
+            RUN.assume(within(position := RUN.fresh(), rows.length))
+            show(element_of(rows, position))
+
+    if domain_of(rows) == ANYTHING:
+        with_merged_paths(show_any)
+
+
+def printed(*values: object) -> None:
+    """`print`."""
+    RUN.assumptions["Writing to the standard streams does not fail."] = None
+    _show_digits(*values)
+
+
+def _show_digits(*values: object) -> None:
     show(*values)
-    if not all(map(_is_few, values)):
-        may_be_too_long()
+    for value in values:
+        if not _is_few(value):
+            may_be_too_long(value.description() if type(value) is Number else Opaque(None))
 
 
 def _is_few(value: object) -> bool:
-    """Whether a value is one of a few constants."""
+    """Whether a value is one of a few constants, each of which has one text."""
     if type(value) is Choice:
-        return not value.one_of.may_be_text
-    return is_constant(value) and not any(map(_own_method, _shown_within(value, {})))
+        options = (option.value for _, option in value.one_of.options)
+        return not value.one_of.may_be_text and all(map(_is_few, options))
+    if not is_constant(value):
+        return False
+    parts = [*_shown_within(value, {})]
+    has_address = any(_is_of_object(it, "__repr__") for it in parts if not isinstance(it, Enum))
+    return not (has_address or any(map(_own_method, parts)) or any(map(is_unordered, parts)))
 
 
-class _Anything(str):
-    """A sample for a value of unknown class. Every format takes it."""
+class _Shown:
+    """A sample for a value that a format may only show as it is."""
 
-    __slots__ = ()
+    def __repr__(self) -> str:
+        return "\ud800"
 
     def __format__(self, specification: str) -> str:
-        return ""
+        return refuse() if specification else repr(self)
 
-    def __index__(self) -> int:
-        return 0
-
-    def __getattr__(self, name: object) -> _Anything:
-        return self
-
-    __getitem__ = __getattr__
+    __index__ = __int__ = __float__ = __getattr__ = __getitem__ = refuse
 
 
 def _samples(value: Any) -> list[Any]:
-    """Plain values, of which a format takes one exactly if it takes the value."""
+    """Plain values, on all of which a format raises nothing only if it does so on the value."""
     if type(value) is Choice:
-        return [it.value for _, it in value.one_of.options] + [""] * value.one_of.may_be_text
-    if issubclass(type(value), StandIn) and value.__class__ in (int, float, str, bytes):
-        return [value.__class__()]
-    return [value if type(value) in ATOMS else _Anything()]
+        own = [each for _, option in value.one_of.options for each in _samples(option.value)]
+        return own + (ANY_TEXT.samples() if value.one_of.may_be_text else [])
+    if type(value) in (Number, Encoded, Unknown) and value.as_unknown().domain.is_typed:
+        values = value.as_unknown().domain
+        return values.samples() + [2**21] * (int in values.kinds)  # this is no character
+    return [value if _is_few(value) else _Shown()]
 
 
-def _raise_as_for_samples(make: Callable[..., Any], values: tuple[Any, ...]) -> None:
-    """Raise what a wrong format raises, such as ``"%d"`` for a string or for None."""
+def _made(make: Callable[..., Any], sample: Iterable[Any]) -> Any:
     try:
-        for sample in product(*map(_samples, values)):
-            make(*sample)
-    except TypeError, ValueError, LookupError, AttributeError:
-        try:
-            make(*(_samples(it.decided() if type(it) is Choice else it)[0] for it in values))
-        except (TypeError, ValueError, LookupError, AttributeError) as error:
-            raise deliberate(error) from None
+        return make(*sample)
+    except (TypeError, ValueError, LookupError, AttributeError, OverflowError) as error:
+        return error
 
 
-def require_strings(items: list[Any]) -> None:
+def _from_samples(make: Callable[..., Any], values: tuple[Any, ...]) -> Unknown:
+    """Any text, unless the format is wrong, as ``"%d"`` is for a string or for None."""
+    columns = [*map(_samples, values)]
+    count = max(map(len, columns))
+    texts = [_made(make, (each[row % len(each)] for each in columns)) for row in range(count)]
+    if not any(isinstance(each, Exception) for each in texts):
+        return Unknown.of(replace(ANY_TEXT, is_ascii=all(each.isascii() for each in texts)))
+    columns = [_samples(narrowed(it) if type(it) in (Choice, Unknown) else it) for it in values]
+    texts = [_made(make, sample) for sample in product(*columns)]
+    kinds = {*map(type, texts)}
+    if kinds == {str}:
+        return Unknown(str)
+    if len(kinds) > 1:
+        RUN.refuse("a format that fails for some values", "Use a plainer format, such as `{}`.")
+    raise deliberate(texts[0])
+
+
+def _require_strings(items: list[Any]) -> None:
     """Raise what `str.join` raises for a list with these `ListStore.items`."""
     for item in items:
-        if type(item) is not Rows:
-            _raise_as_for_samples(lambda it: "".join([it]), (item,))
-            continue
-        for when, form in item.cases():
-            is_there = ~always(~(within(POSITION, item.length) & when))
-            if kind_of(form) not in (str, None) and RUN.decide(is_there):
+        cases = item.cases() if type(item) is Rows else [(TRUE, copy_described(item))]
+        for when, form in cases:
+            kinds = domain_of(form).kinds
+            is_wrong = term_of(kinds != {str})
+            if isinstance(form, OneOf):
+                others = (code for code, it in form.options if not isinstance(it.value, str))
+                is_wrong = disjunction(map(form.code.equals, others))
+            length = item.length if type(item) is Rows else ONE
+            if RUN.decide(~always(~(within(POSITION, length) & when & is_wrong))):
+                if not isinstance(form, OneOf) and (str in kinds or not domain_of(form).is_typed):
+                    RUN.refuse("`join` of values that may be no strings", "Apply `str` to each.")
                 raise deliberate(TypeError("sequence item: expected str instance"))
+
+
+def joined(separator: str, parts: Any, /) -> Any:
+    """`str.join`."""
+    given = RUN.models.to_list(parts)
+    values = in_one_order(given)
+    if values is given and values.is_known and all(map(_is_few, values.items)):
+        return text_from(lambda *own: separator.join(own), *values.items)
+    _require_strings(values.items)
+    is_ascii = separator.isascii() and opaque_of(copy_described(values)).values.is_ascii
+    return Unknown.of(replace(ANY_TEXT, is_ascii=is_ascii))
 
 
 def text_from(make: Callable[..., Any], *values: Any) -> Any:
     """The text that a function of the standard library makes of some values."""
     if not all(map(_is_few, values)):
-        printed(*values)
-        _raise_as_for_samples(make, values)
-        return Unknown(str)
-    if not any(type(each) is Choice for each in values):
-        return make(*values)
-    return with_merged_paths(
-        lambda: make(*(each.decided() if type(each) is Choice else each for each in values))
-    )
+        _show_digits(*values)
+        return _from_samples(make, values)
+
+    def real() -> Any:
+        text = _made(make, [each.decided() if type(each) is Choice else each for each in values])
+        if isinstance(text, Exception):
+            raise deliberate(text)
+        return text
+
+    return with_merged_paths(real) if Choice in map(type, values) else real()
 
 
 def representation(value: Any) -> Any:
@@ -163,11 +243,11 @@ def representation(value: Any) -> Any:
         return text_from(repr, value)
     parts = list(_shown_within(value, {}))
     is_data = all(
-        issubclass(type(each), SubsetStore | Choice | Number | Encoded | Unknown)
+        issubclass(type(each), SubsetStore | Choice | Number | Encoded | Unknown | Rows)
         or (contents(each) is not None and not callable(each) and _is_shown_by_parts(each))
         for each in parts
     )
-    if is_data and is_rebuilt_from_repr(copy := copy_of(value)):
+    if is_data and is_rebuilt_from_repr(copy := copy_described(value)):
         return written(REPR, copy)
     return text_from(repr, value)
 
@@ -179,7 +259,9 @@ def _is_shown_by_parts(value: object) -> bool:
 def string(value: Any = "", *codec: object, **options: object) -> Any:
     """`str`."""
     if codec or options:
-        return value.decode(*codec, **options)
+        if value.__class__ is not bytes:
+            refuse()
+        return RUN.models.called(value.decode, *codec, **options)
     if issubclass(type(value), StandIn) and _is_text(value):
         return value
     if type(value) is Choice and value.one_of.may_be_text:
@@ -202,7 +284,7 @@ def formatted(*parts: Any) -> Any:
     fields = [each for each in parts if type(each) is tuple]
     if len(parts) == 1 and fields and type(fields[0][2]) is str and not fields[0][2]:
         value, conversion, _ = fields[0]
-        if not _own_method(value, ("__format__",)):
+        if conversion != "a" and not _own_method(value, ("__format__",)):
             return representation(value) if conversion == "r" else string(value)
 
     def make(*values: Any) -> str:
@@ -222,9 +304,18 @@ _CONVERSIONS: dict[str, Callable[[Any], Any]] = {"": lambda it: it, "s": str, "r
 
 def modulo(left: Any, right: Any) -> Any:
     """The operator ``%``."""
+    left = left.decided() if type(left) is Choice and left.__class__ is str else left
     if type(left) is not str:
-        return real_call(operator.mod, left, right)
+        is_format = issubclass(type(left), str | bytes) and not is_constant(right)
+        return refuse() if is_format else real_call(operator.mod, left, right)
+    if type(right) is not tuple and issubclass(right.__class__, tuple | Unknown):
+        refuse()  # its elements would be the arguments
     values = right if type(right) is tuple else (right,)
-    if type(right) is dict:
+    if type(right) is dict and "%(" in left:
+        if re.search("%[^(]", left.replace("%%", "")):
+            refuse()
         return text_from(lambda *own: left % dict(zip(right, own, strict=True)), *right.values())
-    return text_from(lambda *own: left % own, *values)
+    is_one = type(right) is not tuple
+    if is_one and not _is_few(right) and "%" not in left.replace("%%", ""):
+        refuse()  # Python takes a container for a mapping, which may stay unused
+    return text_from(lambda *own: left % (own[0] if is_one else own), *values)

@@ -8,21 +8,24 @@ the numbers of the example, and the values that real runs have had in the same p
 import ast
 import copy
 import datetime
-from collections import defaultdict
+from collections import defaultdict, deque
 from collections.abc import Iterable, Iterator, Sequence
-from functools import cache
+from functools import cache, partial
 from pathlib import Path
 from typing import Any
 
 from model_check.proof.interpreter.terms import Sym, term_of
 from model_check.proof.symbolic.concrete import Choices
-from model_check.proof.symbolic.descriptions import Address, Opaque, text_of_code
+from model_check.proof.symbolic.descriptions import Address, Opaque, has_classes, text_of_code
+from model_check.proof.symbolic.domains import CONTAINERS
 from model_check.proof.symbolic.environment import OwnRandom, draws_in
 from model_check.proof.symbolic.example import LONGEST_RANGE, Example
 from model_check.proof.symbolic.execution import RUN, Place
 
 _FACTORS = (0.001, 0.5, 0.99, 1, 1.01, 2, 1_000)
 _SEPARATORS = ("", "", " ", " ", "=", ":")
+_ODD_WORDS = ("\ud800", "\xb2")
+"""UTF-8 lacks the first. The second is a digit, but no number."""
 _MOST_SEEN = 12
 _LONGEST_TEXT = 40
 
@@ -70,7 +73,7 @@ class SeenValues:
         """The values of the right class: those at this address, or else all."""
         for places in ([self._values[address]], self._values.values()):
             found = (each for kept in places for each in kept.values())
-            if fitting := [each for each in found if isinstance(each, value.kind or object)]:
+            if fitting := [each for each in found if has_classes(value, each)]:
                 return fitting
         return []
 
@@ -97,7 +100,13 @@ class Variation(Choices):
         constants = [] if self._is_first else constants_at(places)
         self._numbers = [1, *(each for each in constants if type(each) in (int, float))]
         self._numbers += self._chance.sample(self._integers() or [0], k=1)
-        self._words = ["", "k", "1", *(each for each in constants if _is_word(each))]
+        self._words = [
+            "",
+            "k",
+            "1",
+            *_ODD_WORDS[: attempt // 20],
+            *(each for each in constants if _is_word(each)),
+        ]
         self._texts: dict[int, str] = {}
         self._time = 1_000.0
 
@@ -115,7 +124,11 @@ class Variation(Choices):
         """A value like those that real runs have had."""
         seen = self._seen.like(value, address)
         own = copy.deepcopy(self._chance.choice(seen)) if seen else super().opaque(value, address)
-        return own if self._is_first else self._varied(own, seen)
+        if self._is_first:
+            return own
+        if value.kind is None and value.values.is_typed and self._chance.random() < 0.5:
+            own = self._chance.choice(value.values.usual_samples())
+        return self._varied(own, [*seen, *_filled(value)])
 
     def ordered(self, keys: list[Any]) -> list[Any]:
         """The keys in any order."""
@@ -125,6 +138,10 @@ class Variation(Choices):
         if self._chance.random() < 0.25:
             return value
         match value:
+            case bool():
+                return self._chance.random() < 0.5
+            case int():
+                return int(self.seconds()) * self._chance.choice((1, 1, 1, -1))
             case float():
                 return self.seconds()
             case str():
@@ -134,6 +151,11 @@ class Variation(Choices):
             case datetime.datetime():
                 span = datetime.timedelta(seconds=min(self.seconds() + 60, 1e9))
                 return value + span * self._chance.choice((-1, 1))
+            case list() | deque() if filled := [each for each in seen if each]:
+                elements = [*self._chance.choice(filled)][:1] * self._some_length()
+                value.clear()
+                value.extend(elements)
+                return value
             case dict() | set():
                 return self._with_further_keys(value, seen)
             case _:
@@ -152,7 +174,7 @@ class Variation(Choices):
             if type(each) is type(key) and isinstance(container, set):
                 container.add(each)
             elif type(each) is type(key):
-                container[each] = copy.deepcopy(model[key])
+                container[each] = self._varied(copy.deepcopy(model[key]), [])
         return container
 
     def _some_text(self) -> str:
@@ -194,6 +216,17 @@ class Variation(Choices):
         for draw in draws_in(conditions):
             iterations = sorted(self._example.tables.get(draw, ())) or [(0,) * len(draw.domains)]
             yield from (self._example.value(draw(*map(term_of, each))) for each in iterations)
+
+
+def _filled(value: Opaque) -> list[Any]:
+    """Containers with one element of each class that a description allows."""
+    if value.kind not in CONTAINERS or not (value.values.is_typed and value.keys.is_typed):
+        return []
+    keys, values = value.keys.usual_samples(), value.values.usual_samples()
+    if not issubclass(value.kind, dict):
+        return [value.kind([each]) for each in values]
+    make = partial(defaultdict, value.default) if value.kind is defaultdict else value.kind
+    return [make({key: each}) for key in keys for each in values]
 
 
 def _is_word(constant: object) -> bool:

@@ -20,8 +20,10 @@ from typing import Any
 
 from model_check.proof.interpreter.terms import Sym, conjunction, conjuncts
 from model_check.proof.symbolic.concrete import ConcreteValues
+from model_check.proof.symbolic.descriptions import Compound, Description, Opaque
+from model_check.proof.symbolic.domains import COLLECTIONS, domain_of_constant
 from model_check.proof.symbolic.example import Example
-from model_check.proof.symbolic.execution import RUN, ArbitraryError, Path, Refused
+from model_check.proof.symbolic.execution import RUN, Path, Refused
 from model_check.proof.symbolic.formulas import unknowns_in
 from model_check.proof.symbolic.heap import built, copy_described, described
 from model_check.proof.symbolic.prover import Prover
@@ -126,8 +128,19 @@ def _has_outcome(path: Path, example: Example, outcome: object) -> bool:
     if isinstance(path.error, Refused):
         return True
     if isinstance(outcome, type):
-        return type(path.error) in (outcome, ArbitraryError)
-    return path.error is None and ConcreteValues(example).matches(path.value, outcome)
+        return type(path.error) is outcome
+    is_alike = path.error is None and ConcreteValues(example).matches(path.value, outcome)
+    return is_alike and _is_within_bounds(path.value, outcome)
+
+
+def _is_within_bounds(value: Description, real: Any) -> bool:
+    """Whether the numbers and texts in some tuples have the bounds and the alphabets claimed."""
+    if isinstance(value, Compound) and value.kind is tuple and len(value.parts) == len(real):
+        return all(map(_is_within_bounds, value.parts, real, strict=True))
+    if not isinstance(value, Opaque) or not value.values.is_typed or value.kind in COLLECTIONS:
+        return True
+    own = domain_of_constant(real)
+    return own.bound <= value.values.bound and own.is_ascii >= value.values.is_ascii
 
 
 def _shown(path: Path, example: Example) -> str:

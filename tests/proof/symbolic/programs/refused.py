@@ -10,7 +10,7 @@ import logging
 import operator
 import os
 import pickle
-from collections import UserDict, defaultdict
+from collections import UserDict, defaultdict, deque
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any, ClassVar
@@ -202,7 +202,7 @@ def effect_of_showing() -> None:
 
 
 def pattern_on_unfollowed_data(text: str) -> object:
-    parts: Any = text.split()
+    parts: Any = deque([Record(0, text)], maxlen=1)[0]
     match parts:
         case Record(term=0):  # refused
             return parts

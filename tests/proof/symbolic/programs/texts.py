@@ -2,7 +2,6 @@
 
 import ast
 import base64
-import contextlib
 import json
 import logging
 import pickle
@@ -140,17 +139,6 @@ def patterns_on_a_command(text: str) -> object:
     return None
 
 
-def pattern_on_decoded_data(text: str) -> object:
-    try:
-        data = json.loads(text)
-    except ValueError:
-        data = None
-    match data:
-        case {"key": key, **rest}:
-            return key, rest
-    return None
-
-
 def words_of_a_command(text: str) -> object:
     operation, *arguments = text.split("e")
     return operation == "x", arguments
@@ -163,20 +151,3 @@ def size_of_stored_data(a: int) -> object:
 
 def bytes_of_a_text(a: int, text: str) -> object:
     return json.loads(bytes(json.dumps(a), "utf-8")), bytes(text, encoding="utf-8").decode()
-
-
-_HUGE = 9 * 10**4299
-
-
-def number_too_long_for_json(a: int) -> object:
-    try:
-        json.dumps([a * _HUGE])
-    except ValueError:
-        return "too long"
-    return "written"
-
-
-def number_too_long_for_a_text(a: int) -> object:
-    with contextlib.suppress(ValueError):
-        return len(f"term {a * _HUGE}") > 0
-    return "too long"

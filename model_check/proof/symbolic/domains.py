@@ -1,0 +1,169 @@
+"""What is known of values whose content is not followed: their classes, and their magnitude.
+
+That is enough to tell which operations on them can raise an exception. Each `Domain` has samples,
+on which the real operation shows the class of its result.
+"""
+
+import hashlib
+import math
+from collections import Counter, OrderedDict, defaultdict, deque
+from dataclasses import dataclass, replace
+from datetime import UTC, datetime, timedelta
+from enum import Enum
+from types import FunctionType, NoneType
+from typing import Any
+from uuid import UUID
+
+from model_check.proof.symbolic.execution import RUN
+
+
+class PlainData:
+    """Stands for any class whose objects are shown, compared and copied without the user's code."""
+
+
+class AnyObject:
+    """Stands for any class at all."""
+
+
+class AwareDatetime:
+    """Stands for a `datetime` with a time zone, which cannot be compared with one without."""
+
+
+HASH = type(hashlib.sha256())
+NUMBERS = frozenset({bool, int, float})
+TEXTS = frozenset({str, bytes})
+TIMES = frozenset({datetime, AwareDatetime, timedelta})
+CONTAINERS = (list, dict, set, deque, defaultdict, Counter, OrderedDict)
+"""The built-in containers that can change."""
+COLLECTIONS = (*CONTAINERS, tuple, frozenset)
+
+LARGEST_COUNT = 2.0**64
+"""The bound of a clock's reading, a term, an index or a count."""
+_WIDER_BOUNDS = (LARGEST_COUNT, 2.0**128, 2.0**256, 2.0**512, math.inf)
+"""Rounding absorbs the addition of one of these to the next, so that a sum keeps its bound."""
+
+_USUAL: dict[type, Any] = {
+    NoneType: None,
+    bool: True,
+    int: 2,
+    float: 1.5,
+    str: "a b=1",
+    bytes: b"a b=1",
+    datetime: datetime(2020, 1, 2),
+    AwareDatetime: datetime(2020, 1, 2, tzinfo=UTC),
+    timedelta: timedelta(seconds=1),
+    UUID: UUID(int=1),
+    HASH: hashlib.sha256(),
+}
+SCALARS = frozenset(_USUAL)
+_EDGES: dict[type, tuple[Any, ...]] = {
+    bool: (False,),
+    int: (0, -1),
+    float: (0.0, -1.5),
+    str: ("", "7"),
+    bytes: (b"", b"7"),
+}
+_UNBOUNDED: dict[type, tuple[Any, ...]] = {int: (10**400,), float: (math.inf, math.nan)}
+_BEYOND_ASCII: dict[type, tuple[Any, ...]] = {str: ("\xe9", "\u20ac", "\ud800"), bytes: (b"\xff",)}
+_OF_MAKING = ("__init__", "__post_init__", "__annotate_func__")
+
+
+@dataclass(frozen=True, slots=True)
+class Domain:
+    """A set of values."""
+
+    kinds: frozenset[type] = frozenset()
+    """Each has one of these: a class of `SCALARS`, `PlainData` or `AnyObject`."""
+    bound: float = 0.0
+    """No number is further from 0. If this is infinite, a float may be so too, or be NaN."""
+    is_ascii: bool = True
+    """Whether all strings and bytes are."""
+
+    @property
+    def kind(self) -> type | None:
+        """The class of all values; None if there is not just one."""
+        if len(self.kinds) != 1 or not self.is_typed:
+            return None
+        (kind,) = self.kinds
+        return datetime if kind is AwareDatetime else kind
+
+    @property
+    def is_typed(self) -> bool:
+        """Whether all values are scalars."""
+        return self.kinds <= SCALARS
+
+    def __or__(self, other: Domain) -> Domain:
+        """A domain with the values of both. A bound that grows takes a large step, so that a loop,
+        or a run of any length, soon has its last one."""
+        bound = self.bound if self.bound >= other.bound else other.widened().bound
+        return Domain(self.kinds | other.kinds, bound, self.is_ascii and other.is_ascii)
+
+    def widened(self) -> Domain:
+        """The domain with the next of a few bounds."""
+        if self.kinds.isdisjoint(NUMBERS):
+            return self
+        return replace(self, bound=next(each for each in _WIDER_BOUNDS if each >= self.bound))
+
+    def only(self, kind: type) -> Domain:
+        """Its values of one kind."""
+        bound = self.bound if kind in NUMBERS else 0.0
+        return Domain(frozenset({kind}), bound, self.is_ascii or kind not in TEXTS)
+
+    def ordered_kinds(self) -> list[type]:
+        """The kinds, in the same order in every process."""
+        return sorted(self.kinds, key=lambda each: each.__name__)
+
+    def usual_samples(self) -> list[Any]:
+        """A value of each class, on which an operation fails only because of that class."""
+        return [_USUAL[each] for each in self.ordered_kinds()]
+
+    def samples(self) -> list[Any]:
+        """The `usual_samples`, and values on which conversions and methods of texts may fail."""
+        tables = [_EDGES]
+        tables += [_UNBOUNDED] if math.isinf(self.bound) else []
+        tables += [] if self.is_ascii else [_BEYOND_ASCII]
+        edges = (table.get(kind, ()) for kind in self.ordered_kinds() for table in tables)
+        return [*self.usual_samples(), *(each for values in edges for each in values)]
+
+    def has_class_of(self, value: object) -> bool:
+        """Whether a real value is of one of its kinds."""
+        return not self.is_typed or domain_of_constant(value).kinds <= self.kinds
+
+
+NOTHING = Domain()
+PLAIN = Domain(frozenset({PlainData}))
+ANYTHING = Domain(frozenset({AnyObject}))
+COUNTS = Domain(frozenset({int}), LARGEST_COUNT)
+ANY_TEXT = Domain(frozenset({str}), is_ascii=False)
+
+
+def domain_of_kind(kind: type | None) -> Domain:
+    """All values of a class."""
+    if kind not in SCALARS:
+        return ANYTHING
+    kinds = {datetime, AwareDatetime} if kind is datetime else {kind}
+    return Domain(frozenset(kinds), math.inf if kind in NUMBERS else 0.0, kind not in TEXTS)
+
+
+def domain_of_constant(value: Any) -> Domain:
+    """The least domain that has a real value."""
+    kind = type(value)
+    if kind is datetime and value.tzinfo is not None:
+        kind = AwareDatetime if type(value.tzinfo) is type(UTC) else AnyObject
+    elif kind not in SCALARS:
+        return PLAIN if isinstance(value, Enum) and not has_special_methods(kind) else ANYTHING
+    bound = magnitude(value) if kind in NUMBERS else 0.0
+    return Domain(frozenset({kind}), bound, kind not in TEXTS or value.isascii())
+
+
+def magnitude(number: float) -> float:
+    """The `Domain.bound` of a number."""
+    return float(abs(number)) if abs(number) < 2**1023 else math.inf
+
+
+def has_special_methods(kind: type) -> bool:
+    """Whether showing, comparing or copying an instance may run the user's code."""
+    members = (each for base in kind.__mro__ for each in vars(base).items())
+    special = (it for name, it in members if name.startswith("__") and name not in _OF_MAKING)
+    codes = (each.__code__ for each in special if type(each) is FunctionType)
+    return any(each.co_filename in RUN.files for each in codes)
