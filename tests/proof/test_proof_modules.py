@@ -93,7 +93,7 @@ def test_a_compiled_file_with_other_code_is_refused(written, capsys):
 def test_the_module_of_a_mutant_is_checked_too(written):
     source = "import os\ndef is_up_to_date(*_):\n    return 'LAX' in os.environ"
     subject = ProofSubject(f"{written(source)}:is_up_to_date")
-    assert prove.prove_core(subject, frozenset(), jobs=1).refusal.line.number == 5
+    assert prove.prove_core(subject, frozenset(), jobs=1).refusals[0].line.number == 5
 
 
 def test_the_proof_of_progress_checks_the_module_too(written, capsys):
@@ -105,7 +105,7 @@ def test_the_proof_of_progress_checks_the_module_too(written, capsys):
 
 
 def test_a_proved_case_has_been_compared_with_python():
-    assert prove_case(case_named(VOTE), ProofSubject()).compared > 5
+    assert prove_case(case_named(VOTE), ProofSubject()).check.compared > 5
 
 
 @pytest.mark.parametrize(

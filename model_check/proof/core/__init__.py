@@ -25,8 +25,9 @@ that nothing but `MalformedEvent` is raised.
 - `disks` reduces the asynchronous disk of `raft_ref.disk` to a synchronous one. `side_cases` lists
   all cases that are no steps.
 - `agreement` shows that `raft_ref.figure_2` does what the full core does without features.
-- `cross_check` compares the formulas of each case with Python, through `calls`, on the
-  `real_steps` that are chosen from `random_steps`.
+- `real_runs` runs the code in a cluster. `cross_check` compares the formulas of each case with
+  Python, through `calls`: on each step of those runs, and on an example for each branch. Most
+  examples are `real_steps` that are chosen from `random_steps`.
 - `queries` asks a solver, `case_proofs` settles one case, and `prove` goes through all.
 
 None of the rest is trusted for a proof:

@@ -19,6 +19,7 @@ from model_check.findings.severity import severity_of
 from model_check.output.answer import Answer, Cause, Finding, Replay, Row, RunStep, Section
 from model_check.output.rows import count
 from model_check.proof.core.case_proofs import OpenGoal
+from model_check.proof.core.cross_check import DIFFERS, NOT_REPLAYED, OUTSIDE
 from model_check.proof.core.goals import TYPES
 from model_check.proof.core.locations import location_of_breach, location_of_goal
 from model_check.proof.core.prove import CoreProof
@@ -46,6 +47,24 @@ _OF_CLIENTS = (
     "entries are applied in order"
 )
 _SUBSET = "model_check/proof/interpreter/README.md"
+_OF_COMPARISONS = {
+    DIFFERS: (
+        "the prover's formulas differ from what Python does",
+        "that the prover has read the code right: Python gives another result",
+        "this is a bug of the prover: please report it, and write that code more plainly",
+    ),
+    OUTSIDE: (
+        "a step of a real run lies outside the proof",
+        "that real steps are as the proof assumes: this one is not",
+        "this is a bug of the prover: please report it",
+    ),
+    NOT_REPLAYED: (
+        "a branch could not be compared with Python",
+        "that the prover has read this branch right: no example takes it, and it may be possible",
+        "remove that branch, or let a state with fewer servers and entries take it",
+    ),
+}
+"""By the name of a comparison that fails: the headline, the open goal in words, and the advice."""
 
 
 def core_answer(proof: CoreProof, progress: str = "", *, is_alone: bool = False) -> Answer:
@@ -55,7 +74,8 @@ def core_answer(proof: CoreProof, progress: str = "", *, is_alone: bool = False)
     answer = Answer(
         verdict=proof.verdict,
         headline=_headline(proof),
-        checked=f"{goals:,} goals on the Python source, with {' and '.join(proof.solvers)}",
+        checked=f"{goals:,} goals on the Python source, with {' and '.join(proof.solvers)}"
+        + _comparison_text(proof),
         caveats=[("progress", progress)],
         sections=[Section(rows=[*_work_rows(proof)])],
     )
@@ -83,6 +103,17 @@ def core_answer(proof: CoreProof, progress: str = "", *, is_alone: bool = False)
             sections=[*answer.sections, Section(title=SCOPE_TITLE, rows=[*_scope_rows(proof)])],
         )
     return _with_open_goals(answer, proof)
+
+
+def _comparison_text(proof: CoreProof) -> str:
+    """The work by which the real code has confirmed a proof; empty if there is no proof."""
+    if proof.verdict != "proved":
+        return ""
+    steps = sum(case.check.real_steps for case in proof.cases)
+    return (
+        f"; {steps:,} real steps compared; {len(proof.replayed):,} branches replayed, "
+        f"{len(proof.impossible):,} impossible"
+    )
 
 
 def _headline(proof: CoreProof) -> str:
@@ -116,7 +147,7 @@ def _work_rows(proof: CoreProof) -> Iterator[Row]:
     goals = sum(case.goals for case in cases)
     asked = sum(case.asked for case in cases)
     queries = sum(case.queries for case in cases)
-    compared = sum(case.compared for case in cases)
+    compared = sum(case.check.compared for case in cases)
     functions = count(len({name for case in cases for name in case.functions}), "function")
     left_out = f" ({proof.left_out} more not tried)" if proof.left_out else ""
     yield (
@@ -227,10 +258,8 @@ def _with_open_goals(answer: Answer, proof: CoreProof) -> Answer:
     """Return ``answer`` with the first open goal explained, and the others named."""
     goals = _open_goals(proof)
     explanation = [*_goal_rows(*goals[0]), *_suspect_rows(proof, goals[0][1])] if goals else []
-    if proof.refusal:
-        line = proof.refusal.line
-        refused = "refused", f"{place_of(line)}: {proof.refusal.what}"
-        explanation[:0] = [refused, ("", text_of(line))]
+    for line, what in proof.refusals:
+        explanation += [("refused", f"{place_of(line)}: {what}"), ("", text_of(line))]
     unproved = [_open_row(case, goal) for case, goal in goals[1:]]
     failed = [each for each in proof.received if each.verdict != "proved"]
     unproved += [("not proved", f"{each.name}, by {each.solver}") for each in failed]
@@ -262,11 +291,11 @@ def _open_goals(proof: CoreProof) -> list[tuple[str, OpenGoal]]:
 
 
 def _why_unknown(proof: CoreProof) -> str:
-    if proof.refusal:
-        return f"the prover cannot read {place_of(proof.refusal.line)}"
+    if proof.refusals:
+        return f"the prover cannot read {place_of(proof.refusals[0].line)}"
     goals = [goal for _, goal in _open_goals(proof)]
-    if any(goal.kind == "comparison" for goal in goals):
-        return "the prover's formulas differ from what Python does"
+    if failed := [goal.name for goal in goals if goal.kind == "comparison"]:
+        return _OF_COMPARISONS[failed[0]][0]
     if goals and goals[0].kind == "subset" and goals[0].line:
         return f"the prover cannot read {place_of(goals[0].line)}"
     return proof.obstacle or "no run was found that breaks a rule"
@@ -275,10 +304,13 @@ def _why_unknown(proof: CoreProof) -> str:
 def _unknown_advice(proof: CoreProof) -> str:
     """A remedy, or a weaker claim that may be provable; empty if there is none."""
     goals = _open_goals(proof)
-    if proof.refusal or any(goal.kind == "subset" for _, goal in goals):
-        return f"rewrite that line in the subset of Python that {_SUBSET} lists"
-    if any(goal.kind == "comparison" for _, goal in goals):
-        return "this is a bug of the prover: please report it, and write that code more plainly"
+    if proof.refusals or any(goal.kind == "subset" for _, goal in goals):
+        return (
+            f"rewrite that line in the subset of Python that {_SUBSET} lists; raft-ref check "
+            "searches for bugs in any Python"
+        )
+    if failed := [goal.name for _, goal in goals if goal.kind == "comparison"]:
+        return _OF_COMPARISONS[failed[0]][2]
     if proof.features & proof.needing_majorities:
         code = {"--mutant": proof.subject.mutant, "--core": proof.subject.core}
         options = " ".join(f"{option} {quote(name)}" for option, name in code.items() if name)
@@ -288,7 +320,7 @@ def _unknown_advice(proof: CoreProof) -> str:
         return "raft-ref prove core --fixed-members proves it without changes"
     if proof.features and goals:
         return "--figure-2 or --feature proves it with fewer features"
-    return ""
+    return "raft-ref check tests what is not proved" if proof.obstacle and not goals else ""
 
 
 def _open_row(case: str, goal: OpenGoal) -> Row:
@@ -299,9 +331,10 @@ def _open_row(case: str, goal: OpenGoal) -> Row:
         "exception": f"that {goal.name} is never raised",
         "invariant": f"that the local invariant is kept: {goal.name}",
         "contract": f"that {goal.name}",
-        "comparison": "that the prover has read the code right: Python gives another result",
         "rule": f"that {goal.name} is obeyed",
     }
+    if goal.kind == "comparison":
+        texts["comparison"] = _OF_COMPARISONS[goal.name][1]
     if goal.name == TYPES:
         texts["invariant"] = "that the result has only values which the proof models"
     label = "refused" if goal.kind == "subset" else "not proved"

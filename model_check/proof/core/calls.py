@@ -10,7 +10,9 @@ proof worthless.
 import re
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, fields, is_dataclass
+from functools import partial
+from itertools import islice, permutations
 from random import Random
 from typing import Any
 
@@ -40,12 +42,14 @@ from raft_ref import MalformedEvent
 
 # The outcome for arguments that reach a construct which the interpreter does not support.
 _REFUSED = object()
-# After a disagreement, sets are tried in this many orders, with all numbers below `_SMALL` among
-# their possible members.
-_ORDERS = 12
+# After a disagreement, sets are tried in this many orders of each of two kinds, with all numbers
+# below `_SMALL` among their possible members.
+_ORDERS = 120
 _SMALL = 24
 
 type _Put = Callable[[Sym, tuple[int, ...], object], None]
+type _Order = Callable[[SymFunction, tuple[int, ...]], int]
+"""Gives the rank of a set's member, which is the first key, in one iteration over that set."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,34 +67,35 @@ class InterpretedCall:
     """The same code, on concrete arguments in place of ``inputs``."""
     returns: Sym = TRUE
 
-    def takes(self, arguments: Sequence[object]) -> bool:
-        """Whether the ``inputs`` can stand for these ``arguments``."""
+    def fitting(self, arguments: Sequence[object]) -> Valuation | None:
+        """The values with which the ``inputs`` stand for these ``arguments``; None if there are
+        none."""
         try:
-            values = ConcreteValues(valuation_of(self.inputs, arguments))
-            return [*map(values.of, self.inputs)] == [*arguments]
+            valuation = valuation_of(self.inputs, arguments)
+            found = [*map(ConcreteValues(valuation).of, self.inputs)]
         except AttributeError, StopIteration, TypeError, ValueError:  # they have other types
-            return False
+            return None
+        return valuation if is_same(found, [*arguments]) else None
 
-    def agrees(self, arguments: Sequence[object]) -> bool:
-        """Whether the formulas allow what Python does with these ``arguments``."""
-        if (expected := self._outcome(valuation_of(self.inputs, arguments))) is _REFUSED:
-            return True
+    def agrees(self, arguments: Sequence[object], valuation: Valuation | None = None) -> bool:
+        """Whether the formulas give what Python does with these ``arguments``, for some order of
+        the sets. A caller that has their ``valuation`` may pass it."""
+        valuation = valuation or valuation_of(self.inputs, arguments)
         try:
             real = self.real(*arguments)
         except MalformedEvent:
             real = MalformedEvent.__name__
         except Exception as error:
             real = type(error).__name__
-        if expected == real:
+        if is_same(self._outcome(valuation), real):
             return True
         # A set may have other numbers than those of servers, and formulas leave its order open.
         numbers = self._near_numbers(arguments)
-        outcomes = [
-            self._outcome(valuation_of(self.inputs, arguments, numbers, order))
-            for order in range(_ORDERS)
-        ]
-        # If the outcome depends on the order, Python's may be one that was not tried.
-        return real in outcomes or any(each != outcomes[0] for each in outcomes)
+        others = (
+            valuation_of(self.inputs, arguments, numbers, each)
+            for each in (None, *_orders(valuation.servers))
+        )
+        return any(is_same(self._outcome(each), real) for each in others)
 
     def _outcome(self, valuation: Valuation) -> object:
         """The result, the name of an exception, or `_REFUSED`."""
@@ -113,6 +118,34 @@ class InterpretedCall:
         return {*range(_SMALL), *(each + step for each in known for step in (-1, 0, 1))}
 
 
+def is_same(one: Any, other: Any) -> bool:
+    """Whether two values are equal, and all their parts have the same classes. For ``==``, True is
+    1, a set is a frozenset, and a class may decide otherwise."""
+    if type(one) is not type(other):
+        return False
+    if is_dataclass(one):
+        return all(is_same(getattr(one, it.name), getattr(other, it.name)) for it in fields(one))
+    if isinstance(one, set | frozenset):
+        return bool(one == other) and is_same(sorted(one), sorted(other))
+    if isinstance(one, tuple | list):
+        return len(one) == len(other) and all(map(is_same, one, other, strict=True))
+    return bool(one == other)
+
+
+def _orders(members: Sequence[int]) -> Iterator[_Order]:
+    """Yield orders for sets of these members: first those that all iterations share."""
+
+    def shared(ranks: dict[int, int], _: SymFunction, keys: tuple[int, ...]) -> int:
+        return ranks.get(keys[0], len(ranks))
+
+    def separate(seed: int, function: SymFunction, keys: tuple[int, ...]) -> int:
+        return Random(f"{seed} {function.name} {keys}").getrandbits(32)  # noqa: S311
+
+    for each in (frozenset(members), *islice(permutations(members), _ORDERS)):
+        yield partial(shared, {member: rank for rank, member in enumerate(each)})
+    yield from (partial(separate, seed) for seed in range(_ORDERS))
+
+
 def _terms_in(value: SymValue | SequencePart) -> Iterator[Sym]:
     if isinstance(value, Sym):
         yield value
@@ -124,10 +157,10 @@ def valuation_of(
     inputs: Sequence[SymValue],
     arguments: Sequence[object],
     members: Iterable[int] = (),
-    order: int = 0,
+    order: _Order | None = None,
 ) -> Valuation:
     """Return the value of each unknown of ``inputs`` in concrete ``arguments``; other unknowns are
-    0. Sets may have further ``members``. Their elements ascend, unless ``order`` seeds another."""
+    0. Sets may have further ``members``. Their elements ascend, unless there is an ``order``."""
     tables: dict[SymFunction, dict[tuple[int, ...], int]] = defaultdict(dict)
     servers = set(members)
 
@@ -140,7 +173,7 @@ def valuation_of(
         if function is TEXT_LENGTH:
             return len(text_of(keys[0]) or "")
         if order and function.name.endswith(f" {ORDER}"):
-            return Random(f"{order} {function.name} {keys}").getrandbits(32)  # noqa: S311
+            return order(function, keys)
         return tables[function].get(keys, 0)
 
     for value, thing in zip(inputs, arguments, strict=True):

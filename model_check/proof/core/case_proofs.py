@@ -16,23 +16,21 @@ from time import monotonic
 from typing import NamedTuple
 
 from model_check.proof.core.agreement import agreement_goals, by_figure_2
-from model_check.proof.core.cases import InterpretedCase, interpreted
+from model_check.proof.core.cases import interpreted
 from model_check.proof.core.contracts import CONTRACTS
-from model_check.proof.core.cross_check import CrossCheck, cross_checked
-from model_check.proof.core.goals import CaseGoals, CoreGoal, GoalKind
+from model_check.proof.core.cross_check import CrossCheck, checked_call, checked_case, checked_ways
+from model_check.proof.core.goals import CaseGoals, CoreGoal, GoalKind, mishap_goals
 from model_check.proof.core.models import StepInputs
-from model_check.proof.core.path_questions import call_of
 from model_check.proof.core.queries import FOR_SEARCHES, FURTHER_EFFORTS, GoalQueries, is_trivial
 from model_check.proof.core.random_runs import breach_in_cluster
-from model_check.proof.core.real_steps import covering_steps
 from model_check.proof.core.refutation import refute, tested
 from model_check.proof.core.replay import RuleBreach
 from model_check.proof.core.scope import FURTHER_READS, ProofCase, has_changes
 from model_check.proof.core.side_cases import SideCase, contract_case
 from model_check.proof.core.subject import FIGURE_2, ProofSubject
 from model_check.proof.core.wrong_fields import wrong_field
-from model_check.proof.interpreter.machine import SourceLine
-from model_check.proof.interpreter.terms import ZERO, Sym
+from model_check.proof.interpreter.machine import SourceLine, Way
+from model_check.proof.interpreter.terms import ZERO
 from model_check.proof.solvers import SolverName, missing
 from raft_ref.events import ExtensionEvent
 
@@ -40,6 +38,7 @@ MOST_REFUTATIONS = 6
 """The maximum number of open goals of one case for which a refuting run is searched."""
 FEW_RUNS = 24
 _COSTLY = frozenset({"pipelining", "max_size_per_append", *FURTHER_READS})
+_NO_CHECK = CrossCheck()
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,8 +70,8 @@ class CaseResult:
     """The functions that were interpreted."""
     is_with_changes: bool = False
     """Whether the case is needed only if the members can change."""
-    compared: int = 0
-    """The number of calls in which the formulas have agreed with real Python."""
+    check: CrossCheck = _NO_CHECK
+    """The comparison with real Python, which follows once all goals are proved."""
 
 
 class Figure2Case(NamedTuple):
@@ -109,7 +108,7 @@ def prove_case(
     if only_if_mutated and step.machine.called.isdisjoint(subject.replacements):
         return None
     goals = CaseGoals(step)
-    first = GoalQueries(solvers[0], seed, step.config.id)
+    first = queries = GoalQueries(solvers[0], seed, step.config.id)
     # The first interpretation also claims that entries keep their indexes, which helps solvers.
     # Correct code need not do so, so a failure is tried again without that claim.
     if not (is_trivial(goals.of_types) or first.hold([goals.of_types])):
@@ -124,7 +123,7 @@ def prove_case(
             open_goals, breach = _settled(subject, goals, queries, every)
             count += queries.count
     open_goals = [_with_field(subject, case, each) for each in open_goals]
-    check = CrossCheck(0) if open_goals else _cross_check(subject, step, seed)
+    check = _NO_CHECK if open_goals else checked_case(subject, goals, queries, seed)
     open_goals += _differences(check, solvers[0], is_step=True)
     asked = sum(not is_trivial(each) for each in every)
     seconds = round(monotonic() - start, 3)
@@ -139,7 +138,7 @@ def prove_case(
         breach,
         functions,
         bool(case.stage),
-        check.compared,
+        check,
     )
 
 
@@ -166,7 +165,7 @@ def _prove_figure_2(
     first = tuple(islice(differences, 1))
     if first and (alone := prove_case(case, plain, solvers, seed)) and alone.open_goals:
         return alone
-    check = CrossCheck(0) if first else _cross_check(plain, step, seed)
+    check = _NO_CHECK if first else checked_case(plain, CaseGoals(step), queries[0], seed)
     return CaseResult(
         case.name,
         len(goals),
@@ -175,8 +174,34 @@ def _prove_figure_2(
         round(monotonic() - start, 3),
         (*first, *_differences(check, solvers[0], is_step=True)),
         functions=names_of(step.machine.called),
-        compared=check.compared,
+        check=check,
     )
+
+
+def with_ways_settled(
+    result: CaseResult,
+    case: ProofCase | Figure2Case,
+    ways: frozenset[Way],
+    subject: ProofSubject,
+    solver: SolverName,
+    seed: int,
+    contracts: Collection[str],
+) -> CaseResult:
+    """The ``result`` of a proved case, once these of its ways are replayed or ruled out."""
+    if isinstance(case, Figure2Case):
+        assert isinstance(case.case, ProofCase)
+        case, subject = case.case, replace(FIGURE_2, has_own_quorums=subject.has_own_quorums)
+    goals = CaseGoals(interpreted(case, subject, contracts=contracts if case.stage else ()))
+    queries = GoalQueries(solver, seed, goals.step.config.id, persists=_is_large(case))
+    old, new = result.check, checked_ways(subject, goals, queries, ways)
+    check = old._replace(
+        compared=old.compared + new.compared,
+        replayed=old.replayed | new.replayed,
+        impossible=old.impossible | new.impossible,
+        unsettled=old.unsettled & new.unsettled,
+        failure=new.failure,
+    )
+    return replace(result, check=check, open_goals=(*_differences(check, solver, is_step=True),))
 
 
 def _with_field(subject: ProofSubject, case: ProofCase, goal: OpenGoal) -> OpenGoal:
@@ -187,21 +212,13 @@ def _with_field(subject: ProofSubject, case: ProofCase, goal: OpenGoal) -> OpenG
     return replace(goal, field=wrong.text, line=wrong.line) if wrong else goal
 
 
-def _cross_check(subject: ProofSubject, step: InterpretedCase, seed: int) -> CrossCheck:
-    def assumed() -> Sym:
-        return CaseGoals(step, is_exact=True).of_types.assumed
-
-    steps = covering_steps(subject, step.case.features, seed).get(step.case, ())
-    with subject.in_force() as function:
-        return cross_checked(call_of(step, function), assumed, steps)
-
-
 def _differences(check: CrossCheck, solver: SolverName, *, is_step: bool) -> list[OpenGoal]:
-    """An open goal if real Python has disagreed with the formulas; otherwise nothing."""
-    if check.difference is None:
+    """An open goal if the comparison with real Python has failed; otherwise nothing."""
+    if check.failure is None:
         return []
-    example = StepInputs(*check.difference[:3]) if is_step else None
-    return [OpenGoal("comparison", "the formulas give Python's result", None, solver, example)]
+    name, arguments, line = check.failure
+    example = StepInputs(*arguments[:3]) if arguments and is_step else None
+    return [OpenGoal("comparison", name, line, solver, example)]
 
 
 def _is_large(case: ProofCase) -> bool:
@@ -233,10 +250,6 @@ def _settled(
     case = goals.step.case
     if (first := next(unproved, None)) is None:
         return [], None
-    if sooner := _settled_sooner(
-        subject, case, OpenGoal(first.kind, first.name, first.line, queries.solver)
-    ):
-        return sooner
 
     # With changes, the goals compare configurations by a shortcut that suffices for proofs, but
     # gives wrong models. So a refutation needs the same goal without it.
@@ -246,6 +259,13 @@ def _settled(
         own = CaseGoals(goals.step, is_exact=True)
         return own, own.all()[asked.index(goal)]
 
+    # A user is told of unreadable code at once. Only the solver's steps to that line are run,
+    # since it is often a mistake that raises. A planted bug must be found in spite of it.
+    if subject.named_core.is_own and (refused := _refusals(asked, queries)):
+        found = [_as_open(each, queries) for each in refused]
+        return found, None if missing(("z3",)) else refute(subject, *exact(refused[0])).breach
+    if sooner := _settled_sooner(subject, case, _as_open(first, queries)):
+        return sooner
     doubted: list[tuple[CoreGoal, OpenGoal]] = []
     for goal in chain([first], unproved):
         is_tried = len(doubted) < MOST_REFUTATIONS and not missing(("z3",))
@@ -260,6 +280,37 @@ def _settled(
     # One open goal decides the verdict, so no more effort is spent on the others.
     found = next(([own] for goal, own in doubted if not _holds_at_last(queries, goal)), [])
     return found, None
+
+
+def refusals_in(
+    case: ProofCase,
+    subject: ProofSubject,
+    solver: SolverName,
+    seed: int,
+    contracts: Collection[str],
+    known: Collection[OpenGoal],
+) -> CaseResult:
+    """The unreadable constructs that a case may reach, apart from the ``known`` ones."""
+    step = interpreted(case, subject, contracts=contracts if case.stage else ())
+    every = mishap_goals(step.machine, CaseGoals(step).is_state) if step.machine.mishaps else []
+    goals = (it for it in every if OpenGoal(it.kind, it.name, it.line, solver) not in known)
+    queries = GoalQueries(solver, seed, step.config.id)
+    found = (_as_open(each, queries) for each in _refusals(goals, queries))
+    return CaseResult(case.name, open_goals=(*found,), is_with_changes=bool(case.stage))
+
+
+def _refusals(goals: Iterable[CoreGoal], queries: GoalQueries) -> list[CoreGoal]:
+    """The goals on unreadable constructs that stay open, each construct once."""
+    found: dict[OpenGoal, CoreGoal] = {}
+    for goal in (each for each in goals if each.kind == "subset" and not is_trivial(each)):
+        own = _as_open(goal, queries)
+        if not (own in found or queries.hold([goal]) or _holds_at_last(queries, goal)):
+            found[own] = goal
+    return [*found.values()]
+
+
+def _as_open(goal: CoreGoal, queries: GoalQueries) -> OpenGoal:
+    return OpenGoal(goal.kind, goal.name, goal.line, queries.solver)
 
 
 def _holds_at_last(queries: GoalQueries, goal: CoreGoal) -> bool:
@@ -292,10 +343,10 @@ def _prove_side_case(
     )
     first = tuple(islice(found, 1))
     asked = sum(not is_trivial(each) for each in goals)
-    check = CrossCheck(0)
+    check = _NO_CHECK
     if call is not None and not first:
         with subject.in_force():
-            check = cross_checked(call, lambda: goals[-1].assumed, (), is_small=True)
+            check = checked_call(call, goals[-1].assumed, queries[0])
         first = tuple(_differences(check, solvers[0], is_step=False))
     count = sum(it.count for it in queries)
     seconds = round(monotonic() - start, 3)
@@ -309,16 +360,17 @@ def _prove_side_case(
         None,
         names_of(called),
         case.is_with_changes,
-        check.compared,
+        check,
     )
 
 
 def proved_contracts(
     subject: ProofSubject, features: frozenset[str], solvers: Sequence[SolverName], seed: int
 ) -> dict[str, CaseResult]:
-    """The contracts that all these solvers prove, by name. Without changes, none is needed."""
+    """The contracts that all these solvers prove, by name. Without changes, none is needed. One
+    that then fails its comparison with Python is among them, and costs the proof."""
     results = {
         name: _prove_side_case(contract_case(name, features), subject, solvers, seed)
         for name in (CONTRACTS if has_changes(features) else ())
     }
-    return {name: each for name, each in results.items() if each and not each.open_goals}
+    return {name: each for name, each in results.items() if each and each.check is not _NO_CHECK}

@@ -109,6 +109,11 @@ class InterpretedCase:
         """The arguments of the step."""
         return self.config.value, self.before.value, self.event
 
+    @property
+    def all_inputs(self) -> tuple[SymValue, ...]:
+        """The `inputs`, and the earlier state and event if this is a stage that is given them."""
+        return *self.inputs, *filter(None, [self.earlier, self.first_event])
+
 
 class AnyConfig(NamedTuple):
     """An arbitrary configuration."""

@@ -41,9 +41,9 @@ from model_check.proof.core.further_rules import (
     redirects_to_leader,
 )
 from model_check.proof.core.invariant import NO_QUORUM, keeps_pre_votes, local_invariant
-from model_check.proof.core.scope import CHANGE_FEATURES
+from model_check.proof.core.scope import CHANGE_FEATURES, features_for
 from model_check.proof.core.shapes import ArbitraryValues, TypeCheck
-from model_check.proof.core.stages import has_old_lease
+from model_check.proof.core.stages import STAGES, has_old_lease
 from model_check.proof.core.translation import StepTranslation, constants, of_output
 from model_check.proof.core.views import (
     ServerView,
@@ -58,18 +58,21 @@ from model_check.proof.core.views import (
     with_fields,
 )
 from model_check.proof.interpreter.binders import exists
+from model_check.proof.interpreter.interpreter import new_machine
 from model_check.proof.interpreter.machine import SourceLine, SymbolicMachine
 from model_check.proof.interpreter.sequences import for_each
 from model_check.proof.interpreter.terms import FALSE, TRUE, ZERO, Sym, conjunction, term_of
 from model_check.proof.interpreter.values import (
     EMPTY,
     Stretch,
+    SymArguments,
     SymObject,
     SymSequence,
     SymValue,
     lifted,
+    tuple_of,
 )
-from raft_ref import events, schema
+from raft_ref import MalformedEvent, events, schema
 from raft_ref.messages import (
     AppendEntries,
     InstallSnapshot,
@@ -79,6 +82,7 @@ from raft_ref.messages import (
     TimeoutNow,
 )
 from raft_ref.types import Follower, Leader, Log, Members, NodeState, PreCandidate
+from raft_ref.wellformed import check_message
 from spec.proof import on_apply
 from spec.proof.actions.action import READ, SERVER
 from spec.proof.decomposition import step_hypotheses
@@ -274,7 +278,7 @@ class CaseGoals:
         step = self.step
         goals = mishap_goals(step.machine, self.is_state)
         assumed = self.of_types.assumed
-        goals.append(self.of_types)
+        goals += [self.of_types, self._of_refusals()]
         goals += [CoreGoal(kind, name, assumed, each) for kind, name, each in self._of_results()]
         # A leader that is elected and appends its no-op takes two steps of the rules.
         # A sole voter may even be elected again, if a server without a vote tells it to stand.
@@ -295,6 +299,23 @@ class CaseGoals:
             if assumed & when is not FALSE:
                 goals += self._of_steps(assumed & when, step.before, *servers)
         return goals + [CoreGoal("contract", name, assumed, it) for name, it in client_goals(step)]
+
+    def _of_refusals(self) -> CoreGoal:
+        """The goal that `MalformedEvent` is raised only for a message that is malformed, or for an
+        event of a feature that is off. No other goal says anything of a step that raises it."""
+        step = self.step
+        needed = None if step.case.stage in STAGES else features_for(step.case.event)
+        is_valid = TRUE if needed is None else step.config.has(*needed)
+        if step.message is not None and step.returns is not TRUE:
+            machine = new_machine((MalformedEvent,), step.machine.horizon)
+            machine.held = step.machine.held
+            given = {"receiver": step.config.id, "known": part(step.config.value, "servers")}
+            arguments = SymArguments(tuple_of([step.message]).parts, given)
+            end = machine.attempt(partial(machine.apply, lifted(check_message), arguments))
+            is_valid = FALSE if end is None else end.when
+        line = next((each.line for each in reversed(step.machine.exits)), None)
+        name = MalformedEvent.__name__
+        return CoreGoal("exception", name, self.is_possible, is_valid.implies(step.returns), line)
 
     def _of_steps(self, assumed: Sym, *servers: ServerView) -> Iterator[CoreGoal]:
         """The goals of steps from each state to the next. The first has the event, the last the

@@ -62,7 +62,7 @@ class ModelSearch:
         """``watched`` must include every formula that is later used as a wish, or asked about."""
         self._step = step
         self._universe = universe
-        self._unknowns = [*_unknowns(step.inputs, universe)]
+        self._unknowns = [*_unknowns(step.all_inputs, universe)]
         ascend = (one < other for one, other in pairwise(universe))
         are_short = (TEXT_LENGTH(each.number) <= LONGEST_TEXT for each in self._texts())
         formula = conjunction((formula, *limits_of(step), universe[0] >= 0, *ascend, *are_short))
@@ -120,7 +120,12 @@ class ModelSearch:
         return [int(truths.get(each, each).strip("()").replace(" ", "")) for each in found]
 
     def inputs(self) -> StepInputs | None:
-        """The inputs of the last model; None if the core's constructors refuse them."""
+        """The first three `arguments`."""
+        found = self.arguments()
+        return StepInputs._make(found[:3]) if found else None
+
+    def arguments(self) -> tuple[Any, ...] | None:
+        """All inputs of the last model; None if the core's constructors refuse them."""
         terms = list({*self._universe, *self._inputs, *(a for it in self._inputs for a in it.args)})
         value = dict(zip(terms, self.values(terms), strict=True))
         model = _Model()
@@ -130,10 +135,9 @@ class ModelSearch:
             Valuation(model.read, [value[it] for it in self._universe]), model.text
         )
         try:
-            found: list[Any] = [concrete.of(each) for each in self._step.inputs]
+            return tuple(map(concrete.of, self._step.all_inputs))
         except ValueError:
             return None
-        return StepInputs(*found)
 
 
 def _unknowns(

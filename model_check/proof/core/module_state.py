@@ -67,17 +67,26 @@ class ModuleRefusal(NamedTuple):
 
 
 def varying_global(own: Sequence[LoadedModule] = ()) -> ModuleRefusal | None:
-    """The first line that is not allowed, in the user's ``own`` modules, in those of the core, or
-    in any that these import; None if there is none."""
+    """The first of the `module_refusals`; None if there is none."""
+    return next(iter(module_refusals(own)), None)
+
+
+def module_refusals(own: Sequence[LoadedModule] = ()) -> list[ModuleRefusal]:
+    """The lines that are not allowed, in the user's ``own`` modules, in those of the core, and in
+    any that these import. What a refused module imports may be a whole library, and is left out."""
+    refusals = list[ModuleRefusal]()
     try:
-        refusal = next((each.refusal for each in _checks(own) if each.refusal), None)
+        for number, check in enumerate(_checks(own)):
+            if refusals and number >= len(own):
+                break
+            refusals += check.refusals
     except UnknownModule as error:
-        return ModuleRefusal(SourceLine(error.args[0], 1), _unknown(*error.args))
-    if refusal or not (modules := users_modules(own)):
-        return refusal
+        refusals.append(ModuleRefusal(SourceLine(error.args[0], 1), _unknown(*error.args)))
+    if refusals or not (modules := users_modules(own)):
+        return refusals
     places, files = [each.place for each in modules], [each.file for each in modules]
     found = refused_value(places, files, [name for it in _checks(own) for name in it.of_spec])
-    return found and ModuleRefusal(SourceLine(found.file, found.line), found.what)
+    return [ModuleRefusal(SourceLine(found.file, found.line), found.what)] if found else []
 
 
 def users_modules(own: Sequence[LoadedModule]) -> list[LoadedModule]:
@@ -121,8 +130,10 @@ class _ModuleCheck:
         self.of_spec: list[str] = []
         """The modules of `spec` that it names."""
         self._declaration = names.only_for("variant")
-        found = min(self._doubts(), key=lambda it: self._line(it[0]), default=None)
-        self.refusal = found and ModuleRefusal(self._line(found[0]), found[1])
+        by_line: dict[SourceLine, str] = {}
+        for node, what in self._doubts():
+            by_line.setdefault(self._line(node), what)
+        self.refusals = [*map(ModuleRefusal._make, sorted(by_line.items()))]
 
     def _line(self, node: ast.AST) -> SourceLine:
         return SourceLine(self._names.file, getattr(node, "lineno", 1))

@@ -113,15 +113,13 @@ def staged_questions(features: frozenset[str]) -> Iterator[PathQuestion]:
 
 
 def call_of(step: InterpretedCase, function: StepFunction | None = None) -> InterpretedCall:
-    """A case beside the real step ``function``, by default the core's. A stage may have further
-    inputs: the earlier state and event."""
+    """A case beside the real step ``function``, by default the core's."""
     name = step.case.stage
     whole = function or raft_ref.step
     head = partial(head_of, whole, step.case.features)
-    inputs = (*step.inputs, *filter(None, [step.earlier, step.first_event]))
     real = partial(_stage, name) if name in STAGES else head if name else whole
     return InterpretedCall(
-        inputs, step.lengths, step.ids, step.machine, step.result, real, step.returns
+        step.all_inputs, step.lengths, step.ids, step.machine, step.result, real, step.returns
     )
 
 

@@ -46,6 +46,7 @@ from model_check.proof.core.witnesses import (
     SERVERS_OF_A_WITNESS,
     WitnessSearch,
     WitnessSearchGivenUp,
+    has_ghost,
     opposite,
 )
 from model_check.proof.interpreter.binders import subterms
@@ -188,7 +189,7 @@ class _PathListing:
         """The flags that all witnesses in a style have."""
         # `_takes` evaluates the assumptions on each witness, so as not to trust the solver. It must
         # skip those on ghost variables, for which a witness has no values.
-        self._checked = conjunction(it for it in conjuncts(assumed) if not _has_ghost(it))
+        self._checked = conjunction(it for it in conjuncts(assumed) if not has_ghost(it))
         self._paths: list[list[bool]] = []
         self._witnesses: list[tuple[Witness, ...]] = []
         self._steps: list[tuple[StepInputs, ...]] = []
@@ -263,12 +264,6 @@ class _PathListing:
         goals = [CoreGoal("invariant", "paths", self._assumed, is_listed)]
         queries = GoalQueries("z3", 0, self._pivot)
         return any(queries.hold(goals, each) for each in _EFFORTS)
-
-
-def _has_ghost(formula: Sym) -> bool:
-    """Whether it reads a *ghost variable*: one that only the proof keeps, such as the votes that
-    have arrived, and that is no input of the code."""
-    return any(it.op == "apply" and it.data.is_ghost for it in subterms([formula], lambda _: True))
 
 
 def _are_tight(turns: Sequence[Sym]) -> Iterator[Sym]:

@@ -4,8 +4,9 @@ The proof is an induction over the steps of a server, split into *cases*: a role
 event. `prove_core` proves them in worker processes (`case_proofs`), the simplest group first. The
 *subject* is the code under proof: the core, or a changed form of it.
 
-The verdict is ``proved`` if every solver has proved every goal, ``violated`` if a real run breaks a
-rule, and otherwise ``unknown``.
+The verdict is ``proved`` if every solver has proved every goal, and the real code confirms the
+formulas (`cross_check`, `real_runs`). It is ``violated`` if a real run breaks a rule, and otherwise
+``unknown``.
 """
 
 import gc
@@ -20,19 +21,21 @@ from typing import Literal
 from model_check.proof.core import intersection
 from model_check.proof.core.backlogs import breach_in_backlog
 from model_check.proof.core.case_proofs import (
-    FEW_RUNS,
     AnyCase,
     CaseResult,
     Figure2Case,
     names_of,
     prove_case,
     proved_contracts,
+    refusals_in,
+    with_ways_settled,
 )
 from model_check.proof.core.declarations import unmodelled
 from model_check.proof.core.effects import without_effect
 from model_check.proof.core.fresh_import import other_than_imported, other_than_loaded
-from model_check.proof.core.module_state import ModuleRefusal, users_modules, varying_global
-from model_check.proof.core.random_runs import RUNS, breach_in_cluster
+from model_check.proof.core.module_state import ModuleRefusal, module_refusals, users_modules
+from model_check.proof.core.random_runs import breach_in_cluster
+from model_check.proof.core.real_runs import obstacle_in_runs, real_runs
 from model_check.proof.core.replay import RuleBreach
 from model_check.proof.core.scope import (
     OWN_EVENTS,
@@ -47,9 +50,10 @@ from model_check.proof.core.scope import (
 from model_check.proof.core.side_cases import SideCase, crash_cases, disk_cases, initial_cases
 from model_check.proof.core.stages import STAGES
 from model_check.proof.core.subject import FIGURE_2, ProofSubject
+from model_check.proof.interpreter.machine import Way
 from model_check.proof.interpreter.values import OutsideSubset
 from model_check.proof.prove import ObligationResult, ProofQuestion, discharge
-from model_check.proof.solvers import SolverName
+from model_check.proof.solvers import SolverName, missing
 from model_check.support.deadline import Deadline, enforced
 from model_check.support.worker_processes import leaving_interrupts_to_the_parent, workers
 from spec.monitor.profiles import ON_APPLY
@@ -87,8 +91,8 @@ class CoreProof:
     """The result on the subject's quorums, if they are no majorities."""
     needing_majorities: frozenset[str] = frozenset()
     """The features that cannot be proved with the subject's own quorums."""
-    refusal: ModuleRefusal | None = None
-    """The line of a module that is the `obstacle`."""
+    refusals: tuple[ModuleRefusal, ...] = ()
+    """The lines of modules that the prover cannot read. The first is the `obstacle`."""
 
     @property
     def breach(self) -> RuleBreach | None:
@@ -113,12 +117,23 @@ class CoreProof:
         ]
 
     @property
+    def replayed(self) -> frozenset[Way]:
+        """The sides of branches for which Python has given the result of the formulas."""
+        return frozenset[Way]().union(*(each.check.replayed for each in self.cases))
+
+    @property
+    def impossible(self) -> frozenset[Way]:
+        """The other sides of branches that some case has ruled out. In a proof, all cases have."""
+        return frozenset[Way]().union(*(it.check.impossible for it in self.cases)) - self.replayed
+
+    @property
     def verdict(self) -> CoreVerdict:
         """`proved` only if every solver has proved every goal of every case."""
         if self.breach is not None:
             return "violated"
         is_whole = self.cases and self.received and not self.left_out and self.obstacle is None
-        is_open = any(each.open_goals for each in self.cases)
+        replayed = self.replayed
+        is_open = any(each.open_goals or each.check.unsettled - replayed for each in self.cases)
         is_open |= any(each.verdict != "proved" for each in self.received)
         return "proved" if is_whole and not is_open else "unknown"
 
@@ -168,15 +183,17 @@ def prove_core(
     start = monotonic()
     deadline = deadline or Deadline()
     obstacle = subject.obstacle(features, is_asynchronous=is_asynchronous)
-    refusal = varying_global(subject.modules)
-    obstacle = refusal.reason if refusal else unmodelled(features) or obstacle
+    refusals = tuple(module_refusals(subject.modules))
+    obstacle = refusals[0].reason if refusals else unmodelled(features) or obstacle
+    if obstacle is None and missing(("z3",)):
+        obstacle = "z3 is not installed, and no other solver gives the examples for its branches"
     proof = CoreProof(
         subject,
         features,
         solvers,
         obstacle=obstacle,
         is_asynchronous=is_asynchronous,
-        refusal=refusal,
+        refusals=refusals,
     )
     run = _ProofRun(proof, jobs, deadline, seed, on_progress)
     try:
@@ -198,6 +215,7 @@ def prove_core(
     except KeyboardInterrupt as interrupt:
         stopped_by = deadline.interrupted(interrupt)
         run.proof = replace(run.proof, obstacle=f"stopped by {stopped_by}", stopped_by=stopped_by)
+    real_runs.cache_clear()  # the same names may stand for other code in the next proof
     cases = (*run.proof.cases, *run.results.values())
     left_out = run.total - len(run.results)
     return replace(run.proof, cases=cases, left_out=left_out, seconds=monotonic() - start)
@@ -265,10 +283,8 @@ class _ProofRun:
         proof = self.proof
         subject = self.proof.subject
         if proof.obstacle:
-            # No proof is possible, but random runs may still show a bug in code that can be run.
-            if proof.refusal and subject.modules:
-                self._test(is_asynchronous=subject.is_of_disk, runs=FEW_RUNS)
-            elif proof.obstacle == subject.unreadable:
+            # A user is told at once. Random runs still show a planted bug that cannot be read.
+            if proof.obstacle == subject.unreadable and not subject.named_core.is_own:
                 self._test(is_asynchronous=subject.is_of_disk)
             return
         with enforced(self._deadline):
@@ -322,6 +338,10 @@ class _ProofRun:
                     break
         if failed is None:
             return True
+        if proof.subject.named_core.is_own and self._is_unreadable(self.results[failed]):
+            if not self.results[failed].breach:
+                self._list_refusals(self._groups[failed])
+            return False
         if isinstance(failed, Figure2Case):
             self.proof = replace(proof, subject=FIGURE_2, features=frozenset())
         # The steps of a refused mutant were already tested, on the paths of the core.
@@ -335,18 +355,29 @@ class _ProofRun:
         return False
 
     def _is_unreadable(self, result: CaseResult) -> bool:
-        """Whether the core itself is refused. Further cases would mostly refuse the same line; for
-        a mutant, they also test it on the core's paths."""
+        """Whether a refusal ends the proof. For a planted bug, further cases test it on the paths
+        of the core."""
+        subject = self.proof.subject
         is_refused = any(each.kind == "subset" for each in result.open_goals)
-        return is_refused and self.proof.subject == ProofSubject()
+        return is_refused and (subject == ProofSubject() or subject.named_core.is_own)
 
-    def _test(self, *, is_asynchronous: bool, on_apply: bool = False, runs: int = RUNS) -> None:
+    def _list_refusals(self, group: int) -> None:
+        """Add the other unreadable lines that a group of cases may reach."""
+        given = self.proof.subject, self.proof.solvers[0], self._seed, tuple(self._contracts)
+        rest = [it for it, own in self._groups.items() if own == group and it not in self.results]
+        with enforced(self._deadline):
+            for case in (each for each in rest if isinstance(each, ProofCase)):
+                known = {goal for each in self.results.values() for goal in each.open_goals}
+                if (result := refusals_in(case, *given, known)).open_goals:
+                    self.results[case] = result
+
+    def _test(self, *, is_asynchronous: bool, on_apply: bool = False) -> None:
         """Search random runs for a broken rule, and record the result in the proof."""
         subject = self.proof.subject
         features = self.proof.features
         with enforced(self._deadline):
             found = breach_in_cluster(
-                subject, features, is_asynchronous=is_asynchronous, on_apply=on_apply, runs=runs
+                subject, features, is_asynchronous=is_asynchronous, on_apply=on_apply
             )
             found = found or (breach_in_backlog(subject) if is_asynchronous else None)
         self.proof = replace(self.proof, random_breach=found)
@@ -371,7 +402,32 @@ class _ProofRun:
         )
         cases = (*filter(None, initial), *self._contracts.values())
         with enforced(self._deadline):
-            obstacle = without_effect(proof.subject, proof.features) or other_than_imported()
+            obstacle = without_effect(proof.subject, proof.features) or self._obstacle_in_runs()
+            obstacle = obstacle or other_than_imported()
             own = [(each.place, each.namespace) for each in users_modules(proof.subject.modules)]
             obstacle = obstacle or other_than_loaded(own)
+            if obstacle is None:
+                self._settle_ways()
         self.proof = replace(proof, cases=cases, received=received, obstacle=obstacle)
+
+    def _obstacle_in_runs(self) -> str | None:
+        subject = self.proof.subject
+        groups = dict.fromkeys(it.features for it in self._groups if isinstance(it, ProofCase))
+        obstacle = obstacle_in_runs(subject, groups, self._seed)
+        if any(isinstance(each, Figure2Case) for each in self._groups):
+            plain = replace(FIGURE_2, has_own_quorums=subject.has_own_quorums)
+            return obstacle or obstacle_in_runs(plain, [frozenset()], self._seed)
+        return obstacle
+
+    def _settle_ways(self) -> None:
+        """Replay or rule out each side of a branch of the core that no case has replayed yet."""
+        proof = self.proof
+        replayed = {way for each in self.results.values() for way in each.check.replayed}
+        given = proof.subject, proof.solvers[0], self._seed, tuple(self._contracts)
+        for case, result in self.results.items():
+            if ways := result.check.unsettled - replayed:
+                assert not isinstance(case, SideCase)
+                self.results[case] = settled = with_ways_settled(result, case, ways, *given)
+                replayed |= settled.check.replayed
+                if settled.open_goals:
+                    return

@@ -101,11 +101,12 @@ class GoalQueries:
         and their binders would only add instances."""
         if goal not in self._unsettled:
             parts = conjuncts(goal.formula)
-            rest = (it for it in parts if not self._is_contradiction(goal.assumed, ~it))
+            rest = (it for it in parts if not self.is_contradiction(goal.assumed, ~it))
             self._unsettled[goal] = conjunction(rest)
         return self._unsettled[goal]
 
-    def _is_contradiction(self, *facts: Sym) -> bool:
+    def is_contradiction(self, *facts: Sym) -> bool:
+        """Whether some facts contradict each other without any laws, which is soon known."""
         session, writer = self._without_laws
         self._flags |= {each: writer.flag(each) for each in facts if each not in self._flags}
         flags = " ".join(self._flags[each] for each in facts)

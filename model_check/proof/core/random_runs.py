@@ -60,7 +60,7 @@ def breach_in_cluster(
     for seed, kind in (it for it in every if it[1] is _Outages or it[0] % LONGER == 0):
         chance = random.Random(seed)  # noqa: S311
         chosen = {each for each in sorted(features) if chance.random() < 0.3}
-        own = _combinable(features & (chosen | needed), needed)
+        own = combinable(features & (chosen | needed), needed)
         usual = [3, 5, 5, 5] if kind is _ManyTerms else [3, 4]
         size = chance.choice(subject.stated.sizes or usual)
         try:
@@ -76,7 +76,7 @@ def breach_in_cluster(
     return None
 
 
-def _combinable(features: frozenset[str], needed: frozenset[str]) -> frozenset[str]:
+def combinable(features: frozenset[str], needed: frozenset[str]) -> frozenset[str]:
     """Of two features that exclude each other, the first is left out unless it is ``needed``."""
     both = ((one, other) for one, other in EXCLUSIVE if {one, other} <= features)
     return supported(features - {other if one in needed else one for one, other in both})
@@ -132,7 +132,7 @@ class _Outages(_RandomChooser):
                 reached = [it for it in ids if it != cut_off]
                 leaders = [*filter(self._leads, reached)]
                 server = chance.choice(leaders if leaders and chance.random() < 0.6 else reached)
-                event = _local_event(history_of(run, server), chance)
+                event = local_event(history_of(run, server), chance)
                 yield RunMove(server, event)
                 if isinstance(event, events.ClientRequest | events.ChangeRequest):
                     cut_off = server if chance.random() < 0.3 else cut_off
@@ -159,7 +159,7 @@ class _ManyTerms(_RandomChooser):
                     usual = events.ClientRequest(chance.choice("ab"))
                     is_usual = chance.random() < 0.7
                     yield RunMove(
-                        own, usual if is_usual else _local_event(history_of(run, own), chance)
+                        own, usual if is_usual else local_event(history_of(run, own), chance)
                     )
                 some = chance.sample(peers, chance.choice([0, 1, 1, 1, 2]))
                 some += [it for it in earlier[-1:] if chance.random() < 0.6]
@@ -199,7 +199,7 @@ class _FewTerms(_ManyTerms):
             own = chance.choice(run.nodes)
             yield from self._election(own, [it for it in run.nodes if it != own])
             while self._leads(own):
-                event = _local_event(history_of(run, own), chance)
+                event = local_event(history_of(run, own), chance)
                 if not isinstance(event, events.Restart):
                     yield RunMove(own, event)
                 transfers = [it for it in run.pending if isinstance(it.message, TimeoutNow)]
@@ -211,7 +211,8 @@ def _is_not_of_leader(sending: SentMessage[Message]) -> bool:
     return not isinstance(sending.message, LeaderRequest)
 
 
-def _local_event(run: MonitoredServerRun, chance: random.Random) -> EnvironmentEvent:
+def local_event(run: MonitoredServerRun, chance: random.Random) -> EnvironmentEvent:
+    """A random event that is no message, and that suits the server's role and features."""
     config = run.config
     state = run.state
     choices: list[EnvironmentEvent] = [events.Restart(), events.ContactLost()]

@@ -125,7 +125,7 @@ def _garbled(chance: random.Random, message: Message, large: int) -> Message:
     new: Any = (
         not old
         if isinstance(old, bool)
-        else chance.choice([old - 1, old + 1, 0, -1, old + min(large, 2**40)])
+        else chance.choice([old - 1, old + 1, 0, -1, old + min(large, 2**40), message.destination])
     )
     return replace(message, **{name: new})
 

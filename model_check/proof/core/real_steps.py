@@ -1,7 +1,7 @@
-"""Selects the concrete inputs on which the symbolic interpreter is compared with real Python.
+"""Cuts real steps into the cases of the proof, and selects random steps as examples.
 
-That comparison (`cross_check`) is part of every proof, so it should take few inputs that still run
-every branch. `covering_steps` traces the code under proof on seeded `random_steps`, and keeps a
+`cross_check` needs an example for every branch, and most are found sooner by chance than by a
+solver. `covering_steps` traces the code under proof on seeded `random_steps`, and keeps a
 step if it takes an *arc*, a move from one line to the next, that too few others have taken. The
 result is grouped by *case*: a role and a kind of event. `stages` explains a step's head and stages.
 """
@@ -28,14 +28,14 @@ from model_check.raft.system import StepFunction
 from raft_ref import ApplyTurn, Config, Event, NodeState, Receive, Restart, Transition
 from spec.monitor.profiles import ON_APPLY
 
-STEPS = 1_200
+STEPS = 800
 STEPS_WITH_FEATURES = 2_000
 LEAST_KEPT = 6
 """Arcs do not show the branches within a line, so a case has these steps anyway."""
 KEPT_FOR_OWN_ARC = 24
 """A misread line changes the result of only some steps that run it. Our own core is compared on
 many more steps by the tests, so one step for each of its arcs is enough here."""
-MOST_LINES = 100_000
+MOST_LINES = 3_000_000
 _CORE = Path(raft_ref.__file__).parent
 
 type Arguments = tuple[Any, ...]
@@ -120,11 +120,24 @@ def head_of(
 ) -> Transition:
     """The result of the real step up to its first stage."""
     traced = _TracedStep(features, config, event)
-    whole = traced.run(step, config, state, event)
+    try:
+        whole = traced.run(step, config, state, event)
+    except _Endless:
+        raise TimeoutError(f"the step runs more than {MOST_LINES:,} lines") from None
     if not traced.stages:
         return whole
     own = len(whole.outputs) - sum(each.added for each in traced.stages)
     return Transition(traced.stages[0].state, whole.outputs[:own])
+
+
+def cases_in(
+    step: StepFunction, features: frozenset[str], inputs: StepInputs
+) -> list[tuple[ProofCase, Arguments]]:
+    """The case and the inputs of a real step, or of its head and each of its stages."""
+    traced = _TracedStep(features, inputs.config, inputs.event)
+    if inputs.config.changes_members:
+        traced.run(step, *inputs)
+    return [(case, own) for case, own, _ in _parts(features, traced, *inputs)]
 
 
 @cache

@@ -99,7 +99,7 @@ def _candidates(goals: CaseGoals, goal: CoreGoal) -> Iterator[StepInputs]:
     fails = goal.assumed & goals.is_possible & is_plausible(step) & ~goal.formula
     with suppress(WitnessSearchGivenUp):
         yield from _small_candidates(step, fails, consequences)
-    for size in _sizes(step, fails):
+    for size in universe_sizes(step, fails):
         universe = universe_of(size)
         wishes = [has_one_leader(step), *of_a_run(step), *for_readers(step, universe)]
         wishes.append(have_commands(step))
@@ -126,7 +126,7 @@ def _small_candidates(
             yield StepInputs._make(found[:3])
 
 
-def _sizes(step: InterpretedCase, fails: Sym) -> Iterator[int]:
+def universe_sizes(step: InterpretedCase, fails: Sym) -> Iterator[int]:
     """A large universe is costly, so it is tried only if it is the first that can have a model."""
     queries = GoalQueries("z3", 0, step.config.id)
     servers = step.config.count(step.config.is_server)

@@ -119,13 +119,16 @@ class MonitoredServerRun:
         config: Config,
         members: Members | None = None,
         kind: RunDisk = "sync",
+        stored: PersistentState | None = None,
     ) -> MonitoredServerRun:
-        """A new server, whose log names the first ``members``, with a disk of this ``kind``."""
+        """A new server, whose log names the first ``members``, with a disk of this ``kind``; or one
+        that has just restarted with a ``stored`` state."""
         features = frozenset(features_of(config)).intersection(WITH_RULES)
         checker = with_rules_of(
             subject.stated, RuleChecker(features=features, ignored=_FOR_LIVENESS)
         )
         state = subject.record.initial if subject.record else NodeState()
+        state = replace(state, persistent=stored or state.persistent)
         state = state.with_log(replace(state.log, snapshot_members=members))
         evidence = initial_evidence(state).recording(checker.evidence)
         own = AsyncDisk(state.persistent) if kind == "async" else None

@@ -31,7 +31,8 @@ class OpenGoalPart(ReportPart, frozen=True, kw_only=True):
     """`rule`: a step obeys a rule. `invariant`: it keeps a part of the local invariant.
     `contract`: a function does what the rest of the proof relies on. `exception`: it does not raise
     this one. `subset`: it does not reach a construct that the interpreter refuses.
-    `comparison`: real Python gives the result of the formulas."""
+    `comparison`: real Python gives the result of the formulas, a real step is as the proof
+    assumes, or a branch has an example or is impossible."""
     name: str
     place: str | None
     """The file and line of the exception, the construct, or the field that breaks the invariant."""
@@ -52,6 +53,8 @@ class ProofCasePart(ReportPart, frozen=True, kw_only=True):
     open: Sequence[OpenGoalPart]
     compared: Count = 0
     """The calls of the real code in which Python gave the result of the formulas."""
+    real_steps: Count = 0
+    """Those of these calls that are from real runs, and satisfy all that the case assumes."""
 
 
 class CoreBreachPart(ReportPart, frozen=True, kw_only=True):
@@ -96,6 +99,10 @@ class CorePart(ReportPart, frozen=True, kw_only=True):
     """The kinds of clusters of which the verdict speaks."""
     quorums: str | None = None
     """The result on the code's quorums, if they are no majorities."""
+    replayed: Count = 0
+    """The sides of branches with an example, for which Python gave the result of the formulas."""
+    impossible: Count = 0
+    """The sides of branches that are proved to be never taken."""
 
 
 class ProveCoreReport(Report, frozen=True, kw_only=True):
@@ -151,7 +158,8 @@ def _case_part(case: CaseResult) -> ProofCasePart:
         )
         for each in case.open_goals
     ]
-    return part_from(ProofCasePart, case, open=found)
+    compared, real_steps = case.check.compared, case.check.real_steps
+    return part_from(ProofCasePart, case, open=found, compared=compared, real_steps=real_steps)
 
 
 def _breach_part(breach: RuleBreach) -> CoreBreachPart:
@@ -178,6 +186,8 @@ def core_part(proof: CoreProof) -> CorePart:
         assumptions=[each.statement for each in proof.assumptions],
         cases=[_case_part(each) for each in proof.cases],
         functions=sorted({name for each in proof.cases for name in each.functions}),
+        replayed=len(proof.replayed),
+        impossible=len(proof.impossible),
         breach=_breach_part(proof.breach) if proof.breach else None,
     )
 

@@ -8,6 +8,7 @@ import re
 from collections.abc import Iterable, Iterator, Sequence
 
 from model_check.proof.core.calls import InterpretedCall
+from model_check.proof.interpreter.binders import subterms
 from model_check.proof.interpreter.concrete import ConcreteValues
 from model_check.proof.interpreter.evaluation import Valuation
 from model_check.proof.interpreter.smtlib import ScriptWriter
@@ -167,6 +168,12 @@ class WitnessSearch:
             return tuple(map(ConcreteValues(valuation, texts.get).of, self._call.inputs))
         except ValueError:
             return None
+
+
+def has_ghost(formula: Sym) -> bool:
+    """Whether it reads a *ghost variable*: one that only the proof keeps, such as the votes that
+    have arrived, and that is no input of the code."""
+    return any(it.op == "apply" and it.data.is_ghost for it in subterms([formula], lambda _: True))
 
 
 def opposite(flag: str) -> str:

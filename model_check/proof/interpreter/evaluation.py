@@ -28,7 +28,7 @@ class Valuation:
         """``read`` gives the inputs. All sets are within ``servers``, which ascend. Other variables
         range over their limits, and over ``indexes`` if they have none."""
         self._read = read
-        self._servers = servers
+        self.servers = servers
         self._indexes = indexes
         self._closed: dict[Sym, int] = {}
         self._carried: dict[tuple[SymFunction, tuple[int, ...]], int] = {}
@@ -64,7 +64,7 @@ class Valuation:
         found = _limits(key, holds)
         lows, highs = ([self._value(it, known) for it in each] for each in found[:2])
         if domain_of(key) == SERVERS:
-            return self._servers
+            return self.servers
         if not lows:
             return self._indexes
         return range(max(lows), min(highs, default=max(lows) + MOST_ITERATIONS) + 1)

@@ -18,6 +18,7 @@ from model_check.proof.interpreter.comparison import equal, identical, is_below
 from model_check.proof.interpreter.generated import is_generated
 from model_check.proof.interpreter.library import formatted
 from model_check.proof.interpreter.loops import flat_map
+from model_check.proof.interpreter.machine import Placed
 from model_check.proof.interpreter.objects import (
     answer_of,
     elements_of,
@@ -74,17 +75,20 @@ def condition(scope: NameScope, node: ast.expr) -> Sym:
     if not isinstance(node, ast.BoolOp):
         return truth(scope.machine, evaluate(scope, node))
     tests = [partial(condition, scope, each) for each in node.values]
-    return short_circuit(scope, tests, until=TRUE if isinstance(node.op, ast.Or) else FALSE)
+    return short_circuit(scope, node, tests, until=TRUE if isinstance(node.op, ast.Or) else FALSE)
 
 
-def short_circuit(scope: NameScope, tests: Sequence[Callable[[], Sym]], until: Sym = FALSE) -> Sym:
-    """The conjunction of tests, each run only if all before it hold; the disjunction if ``until``
-    is `TRUE`."""
+def short_circuit(
+    scope: NameScope, node: Placed, tests: Sequence[Callable[[], Sym]], until: Sym = FALSE
+) -> Sym:
+    """The conjunction of the tests of a node, each run only if all before it hold; the disjunction
+    if ``until`` is `TRUE`."""
     if len(tests) < 2:
         return tests[0]() if tests else ~until
     first = tests[0]()
-    rest = partial(short_circuit, scope, tests[1:], until)
-    return formula(scope.machine.branch(first if until is FALSE else ~first, rest, lambda: until))
+    rest = partial(short_circuit, scope, node, tests[1:], until)
+    goes_on = first if until is FALSE else ~first
+    return formula(scope.machine.branch(node, goes_on, rest, lambda: until, -len(tests)))
 
 
 def assign(scope: NameScope, target: ast.expr, value: SymValue) -> None:
@@ -196,14 +200,15 @@ def _either(scope: NameScope, node: ast.BoolOp, start: int = 0) -> SymValue:
     def decided(each: SymValue) -> SymValue:
         holds = truth(scope.machine, each)
         ends = holds if isinstance(node.op, ast.Or) else ~holds
-        return scope.machine.branch(ends, lambda: each, partial(_either, scope, node, start + 1))
+        rest = partial(_either, scope, node, start + 1)
+        return scope.machine.branch(node, ends, lambda: each, rest, start)
 
     return scope.machine.cases(value, decided)
 
 
 def _conditional(scope: NameScope, node: ast.IfExp) -> SymValue:
     then, otherwise = (partial(evaluate, scope, each) for each in (node.body, node.orelse))
-    return scope.machine.branch(condition(scope, node.test), then, otherwise)
+    return scope.machine.branch(node, condition(scope, node.test), then, otherwise)
 
 
 def _comparison(scope: NameScope, node: ast.Compare) -> SymValue:
@@ -212,7 +217,8 @@ def _comparison(scope: NameScope, node: ast.Compare) -> SymValue:
         holds = compared(scope, type(node.ops[number]), left, right)
         if number == len(node.ops) - 1:
             return holds
-        return scope.machine.branch(holds, partial(rest, right, number + 1), lambda: FALSE)
+        then = partial(rest, right, number + 1)
+        return scope.machine.branch(node, holds, then, lambda: FALSE, number)
 
     return rest(evaluate(scope, node.left), 0)
 
@@ -357,8 +363,9 @@ def _generated(scope: NameScope, node: Any, items: SymValue, depth: int = 0) -> 
     def element(value: SymValue) -> SymValue:
         inner = scope.inner(names | later, {})  # all clauses have one scope
         assign(inner, clause.target, value)
-        is_kept = short_circuit(inner, [partial(condition, inner, each) for each in clause.ifs])
-        return machine.branch(is_kept, partial(result, inner), lambda: EMPTY)
+        tests = [partial(condition, inner, each) for each in clause.ifs]
+        is_kept = short_circuit(inner, clause.target, tests)
+        return machine.branch(clause.target, is_kept, partial(result, inner), lambda: EMPTY)
 
     return flat_map(machine, elements_of(machine, items), element)
 

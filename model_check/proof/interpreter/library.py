@@ -115,8 +115,8 @@ def formatted(machine: SymbolicMachine, value: SymValue, /) -> SymValue:
             raise OutsideSubset(f"the text of {described(each)}: format numbers and dataclasses")
         if isinstance(each, Sym) and not each.is_bool:
             machine.limits.append(ValueError)  # Python prints only so many digits
-            if _has_huge_number(each):
-                raise OutsideSubset("the text of a number with hundreds of digits")
+            if _may_be_huge(each):
+                raise OutsideSubset("the text of a number that may have thousands of digits")
         for inner in () if isinstance(each, SymText) else children(each):
             check(inner)
 
@@ -124,8 +124,12 @@ def formatted(machine: SymbolicMachine, value: SymValue, /) -> SymValue:
     return TEXT
 
 
-def _has_huge_number(term: Sym) -> bool:
-    constants = (it.data for it in subterms([term], lambda _: True) if it.op in ("number", "sum"))
+def _may_be_huge(term: Sym) -> bool:
+    """Whether a number may be far larger than the inputs: by a constant, or as a loop repeats."""
+    parts = [*subterms([term], lambda _: True)]
+    if any(it.op == "apply" and it.data.recurrence and not it.is_bool for it in parts):
+        return True
+    constants = (it.data for it in parts if it.op in ("number", "sum"))
     numbers = (it for each in constants for it in (each if isinstance(each, tuple) else [each]))
     return any(each.bit_length() > _MOST_BITS for each in numbers)
 
@@ -156,6 +160,9 @@ def with_arguments(
     machine: SymbolicMachine, function: SymValue, /, *given: SymValue, **named: SymValue
 ) -> SymValue:
     """`functools.partial`."""
+    for _, each in options_of(function):
+        if not (isinstance(each, SymCallable) or callable(getattr(each, "thing", None))):
+            raise OutsideSubset(f"partial of {described(each)}")
 
     def call(more: SymArguments) -> SymValue:
         positional = tuple_of(given).parts + more.positional

@@ -5,7 +5,7 @@ suffices for a comprehension, which must have no side effects. A loop may also p
 next iteration (`carried`), and ends at the first key for which the body breaks, returns or raises.
 """
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence, Sized
 from dataclasses import replace
 from functools import partial
 from itertools import product
@@ -48,30 +48,35 @@ class _Marks(NamedTuple):
     exits: int
     mishaps: int
     branches: int
+    ways: int
     statements: int
     loops: int
 
     @classmethod
     def of(cls, machine: SymbolicMachine) -> _Marks:
-        records = machine.exits, machine.mishaps, machine.branches, machine.statements or ()
-        return cls(*map(len, records), machine.loops)  # type: ignore[call-arg]
+        records: tuple[Sized, ...] = machine.exits, machine.mishaps, machine.branches, machine.ways
+        sizes = (len(each) for each in (*records, machine.statements or ()))
+        return cls._make((*sizes, machine.loops))
 
     def rewind(self, machine: SymbolicMachine) -> None:
         del machine.exits[self.exits :], machine.mishaps[self.mishaps :]
         del machine.branches[self.branches :], (machine.statements or [])[self.statements :]
+        del machine.ways[self.ways :]
         machine.loops = self.loops
 
     def close(self, machine: SymbolicMachine, key: Sym, is_reached: Sym) -> None:
-        """Quantify the conditions recorded since the mark over ``key``: a mishap or a statement
-        occurs if it does in some iteration that is reached."""
+        """Quantify the conditions recorded since the mark over ``key``: a mishap, a way or a
+        statement occurs if it does in some iteration that is reached."""
         machine.mishaps[self.mishaps :] = [
             replace(each, when=exists(key, each.when & is_reached))
             for each in machine.mishaps[self.mishaps :]
         ]
-        if machine.statements is not None:
-            later = machine.statements[self.statements :]
-            closed = [(exists(key, when & is_reached), line) for when, line in later]
-            machine.statements[self.statements :] = closed
+
+        def closed[T](records: list[tuple[Sym, T]], mark: int) -> None:
+            records[mark:] = [(exists(key, when & is_reached), it) for when, it in records[mark:]]
+
+        closed(machine.ways, self.ways)
+        closed(machine.statements or [], self.statements)
 
 
 # --- comprehensions ------------------------------------------------------------------------------

@@ -12,6 +12,7 @@ with its condition. The results equal Python's for all inputs that cause no mish
 show that none can happen.
 """
 
+import ast
 import sys
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
@@ -45,6 +46,7 @@ from model_check.proof.interpreter.values import (
 )
 
 type CellValues = Mapping[StoreCell, SymValue]
+type Placed = ast.stmt | ast.expr | ast.pattern | ast.ExceptHandler
 type Thunk = Callable[[], SymValue]
 type CallSummary = Callable[[Sequence[SymValue]], Thunk | None]
 """Maps the arguments of a call to a replacement for the function's body, or to None if the body
@@ -57,6 +59,14 @@ class SourceLine(NamedTuple):
 
     file: str
     number: int
+
+
+class Way(NamedTuple):
+    """One side of a branch of the source; or a handler, or the body of a loop."""
+
+    line: SourceLine
+    name: Hashable
+    """It tells the ways of one line apart."""
 
 
 class PathEnded(Exception):
@@ -129,6 +139,9 @@ class SymbolicMachine:
         self.exits: list[PendingExit] = []
         self.mishaps: list[Mishap] = []
         self.branches: list[BranchPoint] = []
+        self.ways: list[tuple[Sym, Way]] = []
+        """Each way with its path condition, for each call that may take it. Within a loop, the
+        condition says that some iteration does."""
         self.statements: list[tuple[Sym, SourceLine]] | None = None
         """The path condition and the line of each interpreted statement; None if they are not
         recorded."""
@@ -209,6 +222,7 @@ class SymbolicMachine:
     def attempt(self, run: Thunk) -> BranchEnd | None:
         """Call ``run``, and record any exception or refusal. Return the state at its end; None if
         no execution reaches the end."""
+        entry, keys = self.condition, self.keys
         try:
             value = run()
         except PathEnded:
@@ -225,6 +239,12 @@ class SymbolicMachine:
                 )
             else:
                 self.mishaps.append(Mishap(self.condition, self.line, error.__name__, False))
+            return None
+        except Exception as error:
+            # An error of the interpreter is no exception of the program, so no handler gets it. It
+            # may have left the machine in any branch, so all that entered ``run`` is refused.
+            self.condition, self.keys = entry, keys
+            self.refuse_if(TRUE, f"code on which the prover fails with {error!r}: please report it")
             return None
         return BranchEnd(self.condition, value, self.store)
 
@@ -251,13 +271,22 @@ class SymbolicMachine:
         self.line = line
         return self.join(entry, mark, arrivals)
 
-    def branch(self, condition: Sym, then: Thunk, otherwise: Thunk) -> SymValue:
-        """Interpret a two-way branch of the source, record it in `branches`, and merge the
-        results."""
+    def branch(
+        self, node: Placed, condition: Sym, then: Thunk, otherwise: Thunk, part: int = 0
+    ) -> SymValue:
+        """Interpret a two-way branch of the source, record it in `branches` and `ways`, and merge
+        the results. A ``node`` with several branches gives each another ``part``."""
         if condition is TRUE or condition is FALSE:
             return then() if condition is TRUE else otherwise()
         self.branches.append(BranchPoint(self.condition, condition, self.line))
+        self.note_way(node, (part, True), condition)
+        self.note_way(node, (part, False), ~condition)
         return self.fork([(condition, then), (~condition, otherwise)])
+
+    def note_way(self, node: Placed, side: Hashable = None, condition: Sym = TRUE) -> None:
+        """Record in `ways` that execution takes a ``side`` of a node under a ``condition``."""
+        name = type(node).__name__, node.lineno, node.col_offset, node.end_col_offset, side
+        self.ways.append((self.condition & condition, Way(self.line, name)))
 
     def cases(self, value: SymValue, run: Callable[[SymValue], SymValue]) -> SymValue:
         """Call ``run`` on each alternative of a `SymChoice`, and merge the results. Any other value
@@ -316,14 +345,14 @@ class SymbolicMachine:
         """Require that a call which Python may or may not make is `harmless`. It is no part of any
         path."""
         statements = self.statements
-        branches = len(self.branches)
+        branches, ways = len(self.branches), len(self.ways)
         line = self.line
         self.statements = None
         try:
             self.harmless(run, what)
         finally:
             self.statements = statements
-            del self.branches[branches:]
+            del self.branches[branches:], self.ways[ways:]
         self.line = line
 
     def taken(self, mark: int, is_wanted: Callable[[PendingExit], bool]) -> list[PendingExit]:

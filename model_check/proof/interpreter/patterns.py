@@ -58,7 +58,7 @@ class _PatternMatch:
                 return TRUE if inner is None else self.test(inner, value)
             case ast.MatchOr():
                 tests = [partial(self.test, each, value) for each in pattern.patterns]
-                return short_circuit(self._scope, tests, until=TRUE)
+                return short_circuit(self._scope, pattern, tests, until=TRUE)
             case ast.MatchValue():
                 return compared(self._scope, ast.Eq, value, evaluate(self._scope, pattern.value))
             case ast.MatchSingleton():
@@ -70,11 +70,17 @@ class _PatternMatch:
             case _:
                 raise OutsideSubset(f"the pattern {ast.unparse(pattern)}")
 
-    def _all(self, first: Sym, pairs: Iterable[tuple[ast.pattern, Callable[[], SymValue]]]) -> Sym:
+    def _all(
+        self,
+        whole: ast.pattern,
+        first: Sym,
+        pairs: Iterable[tuple[ast.pattern, Callable[[], SymValue]]],
+    ) -> Sym:
         def test(pattern: ast.pattern, value: Callable[[], SymValue]) -> Sym:
             return self.test(pattern, value())
 
-        return short_circuit(self._scope, [lambda: first, *(partial(test, *it) for it in pairs)])
+        others = (partial(test, *each) for each in pairs)
+        return short_circuit(self._scope, whole, [lambda: first, *others])
 
     def _sequence(self, pattern: ast.MatchSequence, value: SymValue) -> Sym:
         if not isinstance(value := as_tuple(value), SymSequence):
@@ -83,7 +89,7 @@ class _PatternMatch:
             return FALSE
         stars = [isinstance(each, ast.MatchStar) for each in pattern.patterns]
         fits, parts = unpacked(self._scope, value, stars)
-        return self._all(fits, zip(pattern.patterns, parts, strict=True))
+        return self._all(pattern, fits, zip(pattern.patterns, parts, strict=True))
 
     def _instance(self, pattern: ast.MatchClass, value: SymValue) -> Sym:
         kind = evaluate(self._scope, pattern.cls)
@@ -103,4 +109,4 @@ class _PatternMatch:
         if not (isinstance(value, SymObject) and is_known and len(set(names)) == len(patterns)):
             raise OutsideSubset("a class pattern with anything but the fields of a dataclass")
         parts = (partial(member_of, self._machine, value, name) for name in names)
-        return self._all(TRUE, zip(patterns, parts, strict=True))
+        return self._all(pattern, TRUE, zip(patterns, parts, strict=True))

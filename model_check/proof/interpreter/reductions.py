@@ -148,7 +148,8 @@ def extreme(
 
 def _of_pair(position: int, pair: SymValue) -> SymValue:
     assert isinstance(pair, SymSequence)
-    return pair.parts[position].value
+    # Merged pairs may have more than two parts.
+    return sequences.at(pair, term_of(position))
 
 
 def _best(

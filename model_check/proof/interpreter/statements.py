@@ -151,7 +151,7 @@ def _define(scope: NameScope, node: ast.FunctionDef) -> None:
 
 def _if(scope: NameScope, node: ast.If) -> None:
     then, otherwise = (partial(_block, scope, each) for each in (node.body, node.orelse))
-    scope.machine.branch(condition(scope, node.test), then, otherwise)
+    scope.machine.branch(node, condition(scope, node.test), then, otherwise)
 
 
 def _match(scope: NameScope, node: ast.Match) -> None:
@@ -164,7 +164,8 @@ def _match(scope: NameScope, node: ast.Match) -> None:
             tests += [partial(condition, scope, case.guard)] if case.guard else []
             then = partial(_block, scope, case.body)
             otherwise = partial(cases_from, number + 1)
-            scope.machine.branch(short_circuit(scope, tests), then, otherwise)
+            is_taken = short_circuit(scope, case.guard or case.pattern, tests)
+            scope.machine.branch(case.pattern, is_taken, then, otherwise)
 
     cases_from(0)
 
@@ -185,6 +186,7 @@ def _for(scope: NameScope, node: ast.For) -> None:
 
     def body(value: SymValue) -> None:
         check()
+        machine.note_way(node)
         assign(scope, node.target, value)
         _block(scope, node.body)
 
@@ -206,7 +208,8 @@ def _while(scope: NameScope, node: ast.While) -> None:
 
     def body() -> SymValue:
         then = partial(_block, scope, node.body)
-        return machine.branch(condition(scope, node.test), then, lambda: machine.leave("break"))
+        leave = partial(machine.leave, "break")
+        return machine.branch(node, condition(scope, node.test), then, leave)
 
     values = (machine.store[cell] for cell in scope.cells.values())
     # The local numbers: keys at which a mapping's value may show that the loop ends.
@@ -263,6 +266,8 @@ def _handle(scope: NameScope, node: ast.Try, raised: PendingExit) -> None:
         if not caught.isdisjoint(raised.value.error.__mro__):
             if handler.name:  # Python unsets it afterwards; here it may not be read at all
                 scope.assign(handler.name, UNSET)
+            scope.at(handler.body[0])
+            scope.machine.note_way(handler)
             return _block(scope, handler.body)
     scope.machine.line = raised.line
     raise PythonRaises(raised.value.error)
