@@ -27,7 +27,7 @@ BREACHES = {
 def test_a_correct_raft_is_proved_and_replayed(style):
     proof = proof_of(PEERS / "styles" / style / "adapter.py")
     assert (proof.failed, proof.refusals, proof.uncovered) == ((), (), ())
-    assert proof.replayed > proof.paths / 2
+    assert proof.replayed == proof.paths > 0
 
 
 @pytest.mark.parametrize("rule", BREACHES)

@@ -18,10 +18,10 @@ def proof_of(adapter, servers=3):
         return pool.apply(_proof, (str(adapter), servers))
 
 
-def proof_of_tinyraft(folder, changes):
-    """The proof of tinyraft for three servers, after some replacements in it or in its adapter."""
+def proof_of_tinyraft(folder, changes, servers=3):
+    """The proof of tinyraft, after some replacements in it or in its adapter."""
     changed_tinyraft(folder, changes)
-    return proof_of(folder / "adapter.py")
+    return proof_of(folder / "adapter.py", servers)
 
 
 def source_of(line):

@@ -6,7 +6,7 @@ step that lies on no path shows that the symbolic run is wrong about some operat
 """
 
 from collections import defaultdict
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import cache
 from typing import Any, NamedTuple
 
@@ -53,6 +53,8 @@ class ProvedPaths:
         self.induction = induction
         self._solver = Solver()
         self._of_case: dict[Case, list[Transition]] = defaultdict(list)
+        self._taken: set[Place] = set()
+        """The statements of the paths on which some step has lain."""
         for each in induction.transitions:
             self._of_case[each.case].append(each)
 
@@ -80,7 +82,9 @@ class ProvedPaths:
         """Values with which a step lies on a path, and meets a further condition."""
         results = self._results(transition, step)
         conditions = *transition.conditions, condition
-        return None if results is None else inputs.completed(conditions, results)
+        example = None if results is None else inputs.completed(conditions, results)
+        self._taken.update(transition.path.places if example else ())
+        return example
 
     def ends_alike(self, transition: Transition, example: Example, step: PlainStep) -> bool:
         """Whether a step has the result that a path has in an example."""
@@ -107,12 +111,17 @@ class ProvedPaths:
             runner = "plain Python" if step.error else "the symbolic run"
             what += f", since only {runner} raises {type(error).__name__}"
             return Refused(what, _REMEDY, next(reversed(note_traceback(error)), None))
-        return Refused(what, _REMEDY, self.rarest([*path.places]) if path else None)
+        return Refused(what, _REMEDY, self.suspect(path.places) if path else None)
 
-    def rarest(self, places: Sequence[Place]) -> Place | None:
-        """Of some statements, the first of those that the fewest paths run."""
+    def suspect(self, places: Iterable[Place]) -> Place | None:
+        """Of some statements, the likeliest cause of a difference: one that no agreeing step has
+        run, and that few paths have."""
         paths = [each.path for each in self.induction.transitions]
-        return min(places, key=lambda it: sum(it in each.places for each in paths), default=None)
+
+        def trust(place: Place) -> tuple[bool, int]:
+            return place in self._taken, sum(place in each.places for each in paths)
+
+        return min(places, key=trust, default=None)
 
 
 def described_event(case: Case) -> str:

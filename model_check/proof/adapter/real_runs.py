@@ -169,13 +169,13 @@ class RealRuns:
         last server misses most of that."""
         nodes = self._subject.nodes
         quorum = nodes[: len(nodes) // 2 + 1]
-        resets = [each for each in ("contact_lost",) if each in self._subject.events]
+        # A follower may refuse its vote while it hears a leader, and a sole leader never yields.
+        reset = "contact_lost" if len(nodes) > 1 else "restart"
         leader = quorum[0]
         for number in range(LARGE):
             leader = quorum[number % min(len(quorum), 2)]
-            for node in quorum:
-                for event in resets:
-                    self._settle(cluster, Call(node, event), quorum)
+            for node in quorum if reset in self._subject.events else ():
+                self._settle(cluster, Call(node, reset), quorum)
             self._settle(cluster, Call(leader, "election_timeout"), quorum)
         missing = LARGE - _last_index(cluster.shown(leader))
         for number in range(max(missing, 1) if "propose" in self._subject.events else 0):

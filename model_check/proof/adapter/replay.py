@@ -116,7 +116,7 @@ class Replayer:
                 return True
             if self._attempt(transition, example, attempt, branch):
                 return True
-        place = self._paths.rarest([*(branch or transition.path).places])
+        place = self._paths.suspect(branch.places[::-1] if branch else transition.path.places)
         what = f"a path of {described_event(transition.case)}"
         if example is None:
             raise NotReplayed(f"{what} that has no example to replay", _OF_NO_EXAMPLE, place)

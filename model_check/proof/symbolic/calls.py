@@ -29,6 +29,7 @@ from model_check.proof.symbolic import library, methods, texts
 from model_check.proof.symbolic.classes import is_generated, is_rewritten, prepare_class
 from model_check.proof.symbolic.descriptions import AnyOrder, Constant, Rows
 from model_check.proof.symbolic.encodings import BYTES, Encoded
+from model_check.proof.symbolic.environment import Source
 from model_check.proof.symbolic.errors import deliberate, real_call
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.heap import copy_described, is_constant
@@ -65,6 +66,8 @@ def callee(function: Any) -> Any:
             return function
     if is_stand_in(function):
         return function
+    if kind is Source:
+        return _of_library(function)
     if kind is partial:
         return partial(callee(function.func), *function.args, **function.keywords)
     if callable(function) and type(kind.__call__) is FunctionType and is_transparent(kind):

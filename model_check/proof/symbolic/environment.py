@@ -75,7 +75,7 @@ def draws_in(formulas: Iterable[Sym]) -> list[SymFunction]:
 # --- in a plain run ------------------------------------------------------------------------------
 
 
-class _Source:
+class Source:
     """Takes the place of a function in C. Like that, it does not become a method in a class."""
 
     def __init__(self, real: Callable[..., Any], answer: Callable[..., Any]) -> None:
@@ -85,10 +85,12 @@ class _Source:
 
     def __call__(self, *arguments: Any) -> Any:
         result = self._real(*arguments)
-        is_logging = sys._getframe(1).f_globals.get("__name__") == "logging"
-        if not _environments or is_logging:  # the symbolic run makes no record of a log's line
+        if sys._getframe(1).f_globals.get("__name__") == "logging":  # no path has such a draw
             return result
-        return self._answer(_environments[-1], *arguments)
+        if RUN.is_on:
+            what = f"a call of `{self._real.__name__}` by a library"
+            RUN.refuse(what, "Call it in your own code.")
+        return self._answer(_environments[-1], *arguments) if _environments else result
 
 
 def _as_method(real: Callable[..., Any], answer: Callable[..., Any]) -> Callable[..., Any]:
@@ -103,15 +105,15 @@ def _as_method(real: Callable[..., Any], answer: Callable[..., Any]) -> Callable
 def replace_sources() -> None:
     """Let `given` reach all code that is imported from now on."""
     for name in _CLOCKS:
-        setattr(time, name, _Source(getattr(time, name), lambda it: it.seconds()))
-        in_nanoseconds = _Source(getattr(time, f"{name}_ns"), lambda it: it.integer(None))
+        setattr(time, name, Source(getattr(time, name), lambda it: it.seconds()))
+        in_nanoseconds = Source(getattr(time, f"{name}_ns"), lambda it: it.integer(None))
         setattr(time, f"{name}_ns", in_nanoseconds)
     answers: dict[str, Callable[..., Any]] = {
         "random": lambda it: it.fraction(),
         "getrandbits": lambda it, bits: it.integer(1 << bits),
     }
     for name, answer in answers.items():
-        setattr(random, name, _Source(getattr(random, name), answer))
+        setattr(random, name, Source(getattr(random, name), answer))
     for kind in (random.SystemRandom, random.Random):
         for name, answer in answers.items():
             setattr(kind, name, _as_method(getattr(kind, name), answer))
