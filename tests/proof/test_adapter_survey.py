@@ -47,6 +47,7 @@ REFUSED = {
         BATCH: f"{BATCH}MADE = []\n",
         START: f"{START}        R.MADE.append(node)\n        self.number = len(R.MADE)\n",
     },
+    "a `restart` that keeps": {"R.reboot(self.n)": "R.replace(self.n, mode=R.Mode.FOLLOWER)"},
     "names its sender": {"term=m.term, **f)": "term=m.term, **f) | {'from': m.src}"},
     "commits nothing in runs without heartbeats": {
         "self.run(R.Submit(command))": "[]",
@@ -89,7 +90,7 @@ def test_a_copy_of_the_host_is_refused_if_it_is_changed(tmp_path):
     assert "a change of `_AdapterHost`" in refusal.what
 
 
-def test_ordinary_reads_at_import_are_no_obstacle(tmp_path):
+def test_ordinary_reads_at_import_and_a_stored_commit_index_are_no_obstacle(tmp_path):
     reads = (
         "import logging, os, random, sys, time\nSTART = time.monotonic()\n"
         "DEBUG = os.environ.get('RAFT_DEBUG')\nKINDS = {'a', 'b', 'c'}\nLOG = logging.getLogger()\n"
@@ -98,6 +99,7 @@ def test_ordinary_reads_at_import_are_no_obstacle(tmp_path):
     uses = "    if DEBUG and 'a' in KINDS:\n        LOG.debug('%s', time.monotonic() - START)\n"
     changes = {
         BATCH: reads + BATCH,
+        "R.reboot(self.n)": "R.replace(R.reboot(self.n), commit=self.n.commit)",
         TIMEOUT: TIMEOUT + uses,
         SERVE: f"    try:\n    {SERVE}\n    finally:\n        is_done = True",
     }

@@ -28,13 +28,13 @@ from model_check.stepped.self_test.effects import with_effects
 from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.setup import AdapterSetup
 from model_check.support.deadline import Deadline
-from raft_ref import Leader, Restart
+from raft_ref import Leader, NodeState, Restart
 from raft_ref.support.text import printable
-from spec.milestones import MILESTONES, RaftMilestone
+from spec.milestones import FEATURE_MILESTONES, MILESTONES, RaftMilestone
 from spec.properties import FIGURE_3, RaftStep
 from spec.property_forms import Milestone
 
-MOST_TRIALS = 60
+MOST_TRIALS = 120
 """The runs after which a milestone counts as missing. Most Rafts need fewer than ten."""
 
 
@@ -46,10 +46,24 @@ def _restart_with_loss(step: RaftStep) -> bool:
     return isinstance(step.event, Restart) and has_loss
 
 
+def _catch_up(step: RaftStep) -> bool:
+    """A leader sends such an entry only once it has learnt that the follower lacks it."""
+    after = step.after
+    has_grown = after.log.last_index > step.before.log.last_index
+    first_term = after.log.term_at(step.before.log.last_index + 1) if has_grown else None
+    return first_term is not None and first_term < after.current_term
+
+
+_CATCH_UP: RaftMilestone = Milestone(
+    "catch_up", "a follower got an entry of an earlier term", _catch_up
+)
 _LOSS: RaftMilestone = Milestone(
     "restart_with_loss", "a restart lost volatile state", _restart_with_loss
 )
-_MILESTONES = {each.name: each for each in (*MILESTONES, _LOSS)}
+_MILESTONES = {
+    each.name: each for each in (*MILESTONES, *FEATURE_MILESTONES["snapshots"], _CATCH_UP, _LOSS)
+}
+_INSTALLED = "snapshot_installed"
 _MESSAGES = "let each event return all messages that the Raft sends"
 _REMEDIES = {
     "election": f"{_MESSAGES}, and `state` show its present role",
@@ -59,13 +73,19 @@ _REMEDIES = {
     "contested_election": f"{_MESSAGES}, and pass on the election timeout at every server",
     "election_with_entries": "pass on the election timeout in every state, and let `state` show "
     "each later leader",
+    _CATCH_UP.name: f"{_MESSAGES}, also its refusals",
+    "truncation": f"{_MESSAGES}, and `state` show its present log",
+    _INSTALLED: f"{_MESSAGES}, also its snapshots",
     _LOSS.name: "give the adapter a method `restart` that makes the server anew from what it has "
     "stored, so that a leader comes back as a follower",
     "apply": "let `applied` return the entries that the Raft has applied since its last call",
 }
-"""The milestones that a proof needs, each with what to do if it is missing. Each but the last two
-is out of reach without those before it."""
-_OF_SEVERAL_SERVERS = frozenset({"replication", "follower_commit", "contested_election"})
+"""The milestones that a proof needs, each with what to do if it is missing. The first that is
+missing mostly explains the others."""
+_LEAST_SERVERS = {
+    **dict.fromkeys(("replication", "follower_commit", "contested_election"), 2),
+    **dict.fromkeys((_CATCH_UP.name, "truncation", _INSTALLED), 3),
+}
 assert {*chain(*OF_SEARCH.values())} <= _REMEDIES.keys(), "a proof needs all that a pass needs"
 
 
@@ -106,14 +126,17 @@ def controls_of(
         AdapterFailed: if the adapter is at fault.
     """
     assert tested.init is not None
-    needed = [name for name in _REMEDIES if size > 1 or name not in _OF_SEVERAL_SERVERS]
-    needed = [name for name in needed if name != "apply" or "applied" not in tested.hidden]
+    applies = {
+        "apply": "applied" not in tested.hidden,
+        _INSTALLED: "compact" in tested.init.provided,
+    }
+    needed = [it for it in _REMEDIES if size >= _LEAST_SERVERS.get(it, 1) and applies.get(it, True)]
     setup = setup_for(setup, replace(setup.space.bounds, servers=size))
     with closing(AdapterServers(setup)) as servers:
-        missing = _missing(needed, servers, deadline)
+        reached, missing = _milestones(needed, servers, deadline)
         controls = SizeControls(
             servers=size,
-            reached=tuple(name for name in needed if name not in missing),
+            reached=tuple(reached),
             shortfalls=(
                 *map(printable, tested.init.unconfirmed),
                 *(_shortfalls(missing) if missing else _of_self_test(tested)),
@@ -140,25 +163,35 @@ def describe_reached(names: Sequence[str]) -> list[str]:
     return [text for name, text in words.items() if name in names]
 
 
-def _missing(names: Sequence[str], servers: AdapterServers, deadline: Deadline) -> list[str]:
-    """Return the ``names`` of the milestones that no run reaches."""
+def _milestones(
+    names: Sequence[str], servers: AdapterServers, deadline: Deadline
+) -> tuple[list[str], list[str]]:
+    """Return the ``names`` of the milestones that some run reaches, and of those that are missing.
+    A Raft needs no snapshots if it discards only entries that all servers have."""
     missing = [*names]
-    for step in _steps(servers, deadline):
+    lacks_discarded = False
+    for step, states in _steps(servers, deadline):
         missing = [name for name in missing if not _MILESTONES[name].reached_by(step)]
+        base = step.after.log.snapshot_index
+        lacks_discarded |= any(state.log.last_index < base for state in states)
         if not missing:
             break
-    return missing
+    reached = [name for name in names if name not in missing]
+    return reached, [name for name in missing if name != _INSTALLED or lacks_discarded]
 
 
-def _steps(servers: AdapterServers, deadline: Deadline) -> Iterator[RaftStep]:
-    """Yield the steps of runs like those of the search. Every other one has no disturbances."""
+def _steps(
+    servers: AdapterServers, deadline: Deadline
+) -> Iterator[tuple[RaftStep, Sequence[NodeState]]]:
+    """Yield the steps of runs like those of the search, each with all states after it. Every other
+    run has no disturbances."""
     chance = Random(0)  # noqa: S311 - no secret
     for number in range(MOST_TRIALS):
         run: Run[AdapterMessage] = Run(servers).resume().unchecked()
         for move in trial_moves(run, Aim(), chance, turn=None if number % 2 else number // 2):
             deadline.check()
             if step := run.take(move):
-                yield cast(RaftStep, step)
+                yield cast(RaftStep, step), run.states
             if run.violated:
                 break
 

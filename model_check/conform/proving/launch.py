@@ -8,7 +8,7 @@ import json
 import re
 import subprocess
 from collections.abc import Sequence
-from contextlib import closing
+from contextlib import closing, suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
 
@@ -21,6 +21,7 @@ from raft_ref.adapter import HOST_FILE, LAUNCH_FILE
 
 OTHER_HASH_SEEDS = "1", "2", "3"
 """Two strings have the same order in a set under these and the usual seed once in eight times."""
+HUNG_START_SECONDS = 120.0
 _FLAG_WITH_VALUE = re.compile(r"-[a-zA-Z]*?(?P<letter>[cmWX])(?P<value>.*)", re.DOTALL)
 
 
@@ -62,14 +63,17 @@ def launch_of(adapter: Adapter, scratch: Path) -> tuple[PythonLaunch | None, Ini
     file.unlink()  # the environment may have credentials
     for seed in OTHER_HASH_SEEDS:
         # The user's command may set a seed of its own, so its Python is started directly.
-        subprocess.run(  # noqa: S603 - the user's interpreter
-            [launch.executable, *launch.words],
-            cwd=launch.directory,
-            env=launch.environment | variables | {"PYTHONHASHSEED": seed},
-            input=b"",
-            capture_output=True,
-            check=False,
-        )
+        with suppress(subprocess.TimeoutExpired):  # a thread may keep it from ending
+            subprocess.run(  # noqa: S603 - the user's interpreter
+                [launch.executable, *launch.words],
+                cwd=launch.directory,
+                env=launch.environment | variables | {"PYTHONHASHSEED": seed},
+                stdin=subprocess.DEVNULL,
+                stdout=subprocess.DEVNULL,
+                stderr=subprocess.DEVNULL,
+                timeout=max(adapter.step_timeout, HUNG_START_SECONDS),
+                check=False,
+            )
         if not of_constants.exists():
             raise AdapterFailed(f"it does not start with PYTHONHASHSEED={seed}")
         launch.constants.append(_taken(of_constants))

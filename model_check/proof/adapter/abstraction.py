@@ -69,6 +69,8 @@ class Abstraction:
         self._shown: Explored[tuple[int, Shape], Shown] = Explored()
         self._unique: dict[Shape, Shape] = {}
         self._general: dict[tuple[int, str, Description], list[Generalised]] = {}
+        self._tried_version: int | None = None
+        """The layout with which the random runs were last tried on the invariants."""
         self._conversions = Conversions((each.result.server for each in found), len(initial))
         self._samples = [
             each._replace(result=replace(each.result, server=self._convert(each.result.server)))
@@ -76,7 +78,7 @@ class Abstraction:
         ]
         for node, state in initial.items():
             self.layout.learn(SERVER, self._convert(state), node, "follower")
-        for node, role, result in self._samples:
+        for node, role, result, *_ in self._samples:
             self.layout.learn(SERVER, result.server, node, role)
             for sent in result.sent:
                 self.layout.learn(_name_of(sent), sent.description, (node, sent.destination))
@@ -84,6 +86,8 @@ class Abstraction:
 
     def begin(self) -> None:
         """Forget the shapes of an earlier layout, and try the random runs on the invariants."""
+        if self._tried_version == self.layout.version:
+            return
         self._general = {}
         seen: Counter[Hashable] = Counter()
         for name, value, holder, role in self._sampled_values():
@@ -91,10 +95,11 @@ class Abstraction:
             if isqrt(count * SAMPLING) > isqrt((count - 1) * SAMPLING):
                 for each in self._shapes_of(name, value, holder):
                     weaken_by_sample(self.invariant(each.shape, holder if role else None), each)
+        self._tried_version = self.layout.version
 
     def _sampled_values(self) -> Iterator[tuple[str, Description, int, str | None]]:
         """States and messages, each with its name, its holder, and the role of a state."""
-        for node, role, result in self._samples:
+        for node, role, result, *_ in self._samples:
             yield SERVER, result.server, node, role
             for sent in result.sent[:1]:
                 if sent.destination in self._subject.nodes:

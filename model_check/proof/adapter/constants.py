@@ -129,7 +129,7 @@ class _Walk:
     def _contents(self, value: Any) -> Iterator[object]:
         kind = type(value)
         if base := next((each for each in _ATOMS if issubclass(kind, each)), None):
-            yield hex(value) if base is int else base.__repr__(value)
+            yield hex(value) if base is int else vars(base)["__repr__"](value)
         elif issubclass(kind, set | frozenset):
             yield sorted(map(self._digest, value))  # the proof covers every order
         elif issubclass(kind, dict | MappingProxyType):

@@ -2,7 +2,7 @@
 
 import gc
 import time
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from model_check.proof.adapter import cases
@@ -21,13 +21,7 @@ from model_check.proof.adapter.proved_paths import ProvedPaths
 from model_check.proof.adapter.real_runs import RealRuns
 from model_check.proof.adapter.replay import Replayer
 from model_check.proof.adapter.result import FailedGoal, Refusal, SizeProof
-from model_check.proof.adapter.sampling import sampled_runs
-from model_check.proof.adapter.survey import (
-    refusals_of_runs,
-    refusals_of_start,
-    refused_calls,
-    refused_steps,
-)
+from model_check.proof.adapter.survey import Obstructed, surveyed
 from model_check.proof.adapter.views import KIND_NUMBERS, ROLE_NAMES
 from model_check.proof.adapter.words import in_words
 from model_check.proof.symbolic.execution import RUN, Path, Refused
@@ -65,24 +59,16 @@ def _proved(subject: Subject, result: SizeProof, after_survey: Callable[[], None
     result = replace(result, uncovered=subject.uncovered, rules=RULES)
     starts = {node: cases.start_paths(subject, node) for node in subject.nodes}
     failing = [path for paths in starts.values() for path in paths if path.error]
-    refused = [*subject.adapter.refusals]
-    refused += (each.error for each in failing if isinstance(each.error, Refused))
-    if failing and not refused:
+    if failing and not any(isinstance(each.error, Refused) for each in failing):
         return _with_error(result, failing[0])
-    runs = sampled_runs(subject)
-    refused += runs.refused or ([] if failing else refusals_of_start(subject, starts))
     try:
-        if not refused:
-            induction = Induction(subject, starts, runs.samples)
-            refused = refused_steps(induction, starts, runs) or refusals_of_runs(subject, runs)
-        if refused:
-            return _with_refusals(
-                result, [*refused, *refused_calls(subject), *runs.perhaps_refused]
-            )
+        induction = surveyed(subject, starts)
         after_survey()
         induction.run()
-    except Refused as error:
-        return _with_refusals(result, [error])
+    except Obstructed as obstructed:
+        return replace(result, refusals=tuple(dict.fromkeys(map(refusal_of, obstructed.refusals))))
+    except Refused as refused:
+        return replace(result, refusals=(refusal_of(refused),))
     failures = Failures(induction)
     failed = tuple(failures.failed_goals())
     result = replace(
@@ -127,10 +113,6 @@ def _compared(induction: Induction, result: SizeProof) -> SizeProof:
 def _with_hints(result: SizeProof, subject: Subject) -> SizeProof:
     """The result, with the numbers and texts that may guide the search for a real run."""
     return replace(result, thresholds=thresholds(subject.nodes), commands=tuple(RUN.texts))
-
-
-def _with_refusals(result: SizeProof, refused: Iterable[Refused]) -> SizeProof:
-    return replace(result, refusals=tuple(dict.fromkeys(map(refusal_of, refused))))
 
 
 def _with_error(result: SizeProof, path: Path) -> SizeProof:

@@ -29,6 +29,10 @@ class Sample(NamedTuple):
     node: int
     role: str
     result: StepResult
+    commit: int | None
+    """The commit index after it; None if that is not known."""
+    received: str | None
+    """The kind of the message that was delivered."""
 
 
 @dataclass(slots=True)
@@ -38,7 +42,6 @@ class SampledRuns:
     samples: list[Sample] = field(default_factory=list)
     places: set[Place] = field(default_factory=set)
     """The statements that they have run."""
-    has_commit: bool = False
     refused: list[Refused] = field(default_factory=list)
     """The refusals of code that is refused whatever its values."""
     perhaps_refused: list[Refused] = field(default_factory=list)
@@ -87,8 +90,25 @@ def _take_run(
         result, state = path.value
         latest[call.node] = result.server
         events.note(call.node, state, [(each.destination, each) for each in result.sent])
-        runs.samples.append(Sample(call.node, str(state.get("role")), result))
-        runs.has_commit |= type(commit := state.get("commit_index")) is not int or commit > 0
+        runs.samples.append(_sample(call, result, state))
+
+
+def restarted(subject: Subject, sample: Sample) -> Sample | None:
+    """A restart after a step, always with the same random numbers; None if it has an error."""
+    call = Call[SentMessage](sample.node, "restart")
+    RUN.chance = Random(0)  # noqa: S311 - no secret
+    try:
+        paths = RUN.paths(TRUE, partial(_step, subject, built(sample.result.server), call))
+    finally:
+        RUN.chance = None
+    return _sample(call, *paths[0].value) if len(paths) == 1 and not paths[0].error else None
+
+
+def _sample(call: Call[SentMessage], result: StepResult, state: Any) -> Sample:
+    commit = state.get("commit_index")
+    received = call.message.kind if call.message else None
+    known = commit if type(commit) is int else None
+    return Sample(call.node, str(state.get("role")), result, known, received)
 
 
 def _step(subject: Subject, server: Any, call: Call[SentMessage]) -> tuple[StepResult, Any]:

@@ -11,6 +11,7 @@ The induction ends at its first refusal. The *survey* is quicker, and lists all 
 import sys
 from collections.abc import Iterator, Mapping, Sequence, Set
 from contextlib import suppress
+from itertools import islice
 from random import Random
 from types import CodeType
 from typing import Any
@@ -21,13 +22,51 @@ from model_check.proof.adapter.cases import Arrival, Case
 from model_check.proof.adapter.induction import Induction
 from model_check.proof.adapter.loading import Subject
 from model_check.proof.adapter.random_events import RandomEvents
-from model_check.proof.adapter.sampling import RUNS, STEPS_OF_A_SERVER, Sample, SampledRuns
+from model_check.proof.adapter.sampling import (
+    RUNS,
+    STEPS_OF_A_SERVER,
+    Sample,
+    SampledRuns,
+    restarted,
+    sampled_runs,
+)
 from model_check.proof.adapter.steps import outputs_of
 from model_check.proof.symbolic.calls import RefusedCall, callee
 from model_check.proof.symbolic.execution import RUN, Interruption, Path, Place, Refused
 
+MOST_RESTARTS = 5
+"""The pairs of states from which a restart is compared."""
 
-def refusals_of_start(subject: Subject, starts: Mapping[int, list[Path]]) -> list[Refused]:
+
+class Obstructed(Exception):
+    """The survey has found code that the proof must refuse."""
+
+    def __init__(self, refusals: Sequence[Refused]) -> None:
+        super().__init__(refusals)
+        self.refusals = refusals
+
+
+def surveyed(subject: Subject, starts: Mapping[int, list[Path]]) -> Induction:
+    """The induction from these paths of making each server, which has yet to be run.
+
+    Raises:
+        Obstructed: with all refusals that were found.
+        Refused: if the states of the random runs have no layout.
+    """
+    errors = (path.error for paths in starts.values() for path in paths)
+    refused = [*subject.adapter.refusals, *(each for each in errors if isinstance(each, Refused))]
+    runs = sampled_runs(subject)
+    refused = refused + runs.refused or _refusals_of_start(subject, starts)
+    if not refused:
+        induction = Induction(subject, starts, runs.samples)
+        refused = _refused_steps(induction, starts, runs) or _refusals_of_runs(subject, runs)
+        refused = refused or _refusals_of_restart(subject, runs)
+        if not refused:
+            return induction
+    raise Obstructed([*refused, *_refused_calls(subject), *runs.perhaps_refused])
+
+
+def _refusals_of_start(subject: Subject, starts: Mapping[int, list[Path]]) -> list[Refused]:
     """The refusal of a constructor that makes another server each time, as by counting in a global.
     The proof would be about only one of them."""
     for node, paths in starts.items() if RUN.written else ():
@@ -42,17 +81,50 @@ def refusals_of_start(subject: Subject, starts: Mapping[int, list[Path]]) -> lis
     return []
 
 
-def refusals_of_runs(subject: Subject, runs: SampledRuns) -> list[Refused]:
+def _refusals_of_runs(subject: Subject, runs: SampledRuns) -> list[Refused]:
     """The refusal of a Raft that does nothing without the features that the proof leaves out. The
     controls do not show that, since their runs have those features."""
     is_whole = len(runs.samples) == RUNS * STEPS_OF_A_SERVER * len(subject.nodes)
-    if runs.has_commit or not (subject.uncovered and is_whole):
+    if any(each.commit != 0 for each in runs.samples) or not (subject.uncovered and is_whole):
         return []
     what = f"a Raft that commits nothing in runs without {' and '.join(subject.uncovered)}"
     return [Refused(what, "Let the adapter finish each event's work within that event.", None)]
 
 
-def refused_calls(subject: Subject) -> list[Refused]:
+def _refusals_of_restart(subject: Subject, runs: SampledRuns) -> list[Refused]:
+    """The refusal of a restart that only ends a leadership, and so never reads what was stored.
+
+    A Raft may store its commit index, or leave stale fields in place. But if both that index and
+    the leader's record of acknowledgements survive, then all of its memory has."""
+    pairs = [*islice(_acknowledgements(runs.samples), MOST_RESTARTS)]
+    if not (pairs and "restart" in subject.events):
+        return []
+    for pair in pairs:
+        one, other = (restarted(subject, each) for each in pair)
+        if not (one and other) or one.commit != pair[0].commit or one.role == "leader":
+            return []  # the controls say more about a leader that stays one
+        if one.result.server == other.result.server:
+            return []
+    what = "a `restart` that keeps a leader's commit index and its record of acknowledgements"
+    return [Refused(what, "Make the server anew from what it has stored.", None)]
+
+
+def _acknowledgements(samples: Sequence[Sample]) -> Iterator[tuple[Sample, Sample]]:
+    """A leader with commits, before and after a reply that changes it, but commits nothing."""
+    latest: dict[int, Sample] = {}
+    for after in samples:
+        before, latest[after.node] = latest.get(after.node), after
+        if (
+            before
+            and after.received == "AppendEntriesReply"
+            and before.role == after.role == "leader"
+        ):
+            is_changed = before.result.server != after.result.server
+            if is_changed and before.commit and before.commit == after.commit:
+                yield before, after
+
+
+def _refused_calls(subject: Subject) -> list[Refused]:
     """The calls in some plain runs that the symbolic run would refuse."""
     found: list[Refused] = []
     monitoring = sys.monitoring
@@ -92,7 +164,7 @@ def _take_plain_run(subject: Subject, chance: Random) -> None:
         events.note(node, servers[node].state(), [(it["to"], it["payload"]) for it in messages])
 
 
-def refused_steps(
+def _refused_steps(
     induction: Induction, starts: Mapping[int, list[Path]], runs: SampledRuns
 ) -> list[Refused]:
     """The refusals in the steps from some states of the ``runs``, with unknown values. The
@@ -130,7 +202,7 @@ def _cases(
     for node, state in first.values() or [(1, starts[1][0].value)]:
         arrivals = {
             each.shape.signature: Arrival(source, sent.kind, each.shape)
-            for source, _, result in samples
+            for source, _, result, *_ in samples
             for sent in result.sent
             if sent.destination == node
             for each in abstraction.of_message(source, sent)
