@@ -1,39 +1,31 @@
-"""Finds small examples of a path, and gives them as plain data."""
+"""Finds the least example of a failed goal, and gives it as plain data."""
 
 from collections.abc import Iterator, Sequence
-from functools import cache, partial
-from itertools import permutations
-from operator import attrgetter
+from functools import partial
 from types import BuiltinMethodType, MethodType
 from typing import Any
 
 from model_check.proof.adapter.induction import Induction, Transition
-from model_check.proof.adapter.invariants import MOST_ROUNDS
 from model_check.proof.adapter.layout import is_list, labels_of
 from model_check.proof.adapter.result import ExampleStep
 from model_check.proof.adapter.views import KIND_NUMBERS, ROLE_NAMES, MessageView, ServerView
-from model_check.proof.interpreter.terms import Sym, conjunction, term_of
+from model_check.proof.interpreter.terms import Sym, conjunction
 from model_check.proof.symbolic.concrete import ConcreteValues
 from model_check.proof.symbolic.descriptions import (
     Compound,
     Constant,
     Description,
-    OneOf,
     Opaque,
     Reference,
-    Rows,
     Subset,
     is_option,
     within_description,
 )
-from model_check.proof.symbolic.example import LONGEST_RANGE, Example
-from model_check.proof.symbolic.formulas import POSITION, always, within
-from model_check.proof.symbolic.instances import laws_for, parts_of
+from model_check.proof.symbolic.example import Example
 from model_check.proof.symbolic.objects import Closure
-from model_check.proof.symbolic.solver import Search
 
 _METHODS = (MethodType, BuiltinMethodType, partial)
-_BOUNDS = (3, 20, 300, 5_000, LONGEST_RANGE)
+_SMALL = 3
 _LONGEST_TEXT = 70
 
 
@@ -47,64 +39,6 @@ def _numbers(transition: Transition, *, only_lengths: bool) -> list[Sym]:
     return [each.term for each in leaves if each.options is None and not each.term.is_bool]
 
 
-@cache
-def _well_typed(value: Description) -> Sym:
-    """That each element of a list has one of its forms, and each choice in it one of its options.
-    All real values are so. The proof needs no such fact, and so does not pay for a quantifier."""
-    facts = []
-    for rows in (each for each in within_description(value) if isinstance(each, Rows)):
-        of_element = [within(rows.tag, term_of(len(rows.forms) or 1))]
-        for when, form in rows.cases():
-            choices = (each for each in within_description(form) if isinstance(each, OneOf))
-            of_element += (when.implies(each.domain) for each in choices)
-        facts.append(always(within(POSITION, rows.length).implies(conjunction(of_element))))
-    return conjunction(facts)
-
-
-def any_example(induction: Induction, transition: Transition, *further: Sym) -> Search:
-    """Search for an example of a path and some ``further`` conditions, with short lists."""
-    case = transition.case
-    assumed = induction.assumed(case.node, case.shape)
-    types = map(_well_typed, (case.shape.description, *case.arguments))
-    conditions = (*transition.conditions, *further)
-    formulas = [*conditions, *types]
-    lengths = _numbers(transition, only_lengths=True)
-
-    def search(bound: int) -> Search:
-        return induction.solver.search(assumed, [*formulas, *(each <= bound for each in lengths)])
-
-    if (found := search(_BOUNDS[0])).example:
-        return found
-    lemmas = (*_of_sorted_columns(induction, transition, conditions),)
-    for hypotheses in (conditions, conditions + lemmas):
-        if not induction.prover.is_possible(assumed, hypotheses, MOST_ROUNDS):
-            return Search(None, is_impossible=True)
-    formulas += lemmas
-    longer = (each for each in map(search, _BOUNDS[1:]) if each.example)
-    return next(longer, None) or induction.solver.search(assumed, formulas)
-
-
-def _of_sorted_columns(
-    induction: Induction, transition: Transition, conditions: Sequence[Sym]
-) -> Iterator[Sym]:
-    """That any two elements of a sorted column are in order, for those that the conditions name.
-    The invariant says so only of neighbours, and a solver does no induction."""
-    case = transition.case
-    invariants = [induction.abstraction.invariant(case.shape, case.node)]
-    invariants += [induction.abstraction.invariant(case.arrival.shape)] if case.arrival else []
-    formulas = *conditions, *laws_for(conditions, rounds=0)
-    named = {each for formula in formulas for each in parts_of(formula).applications}
-    for candidate in (each for invariant in invariants for each in invariant.candidates):
-        if candidate.sorts and candidate.length is not None:
-            column, first = candidate.sorts
-            own = sorted((it for it in named if it.data is column), key=attrgetter("order"))
-            for one, other in permutations(own, 2):
-                (low,), (high,) = one.args, other.args
-                yield ((low >= first) & (low < high) & (high < candidate.length)).implies(
-                    one <= other
-                )
-
-
 def least_example(
     induction: Induction, transition: Transition, conditions: Sequence[Sym]
 ) -> Example | None:
@@ -113,7 +47,7 @@ def least_example(
     assumed = induction.assumed(transition.case.node, transition.case.shape)
     numbers = _numbers(transition, only_lengths=False)
     formulas = [*conditions]
-    small = conjunction((each <= _BOUNDS[0]) & (each >= -1) for each in numbers)
+    small = conjunction((each <= _SMALL) & (each >= -1) for each in numbers)
     if example := solver.example(assumed, [*formulas, small]):
         return example
     for number in dict.fromkeys((*_numbers(transition, only_lengths=True), *numbers)):

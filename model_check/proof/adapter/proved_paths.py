@@ -134,12 +134,10 @@ def _description_of(view: ServerView) -> Description:
     """The description of the result of `_in_numbers`."""
     vote = indicator(view.has_voted), ite(view.has_voted, view.vote, ZERO)
     numbers = view.term, *vote, view.role, view.commit, view.base, view.base_term
-    entry = _tuple_of(view.log.term, view.log.command)
-    return Compound(tuple, (), (*_tuple_of(*numbers).parts, Rows(view.log.length, (entry,))))
-
-
-def _tuple_of(*terms: Sym) -> Compound:
-    return Compound(tuple, (), tuple(map(Integer, terms)))
+    columns = (Rows(view.log.length, (Integer(it),)) for it in (view.log.term, view.log.command))
+    return Compound(
+        tuple, (), (*map(Integer, numbers), *(Compound(list, (), (it,)) for it in columns))
+    )
 
 
 def _in_numbers(state: Mapping[str, Any], nodes: Sequence[int]) -> tuple[Any, ...]:
@@ -149,7 +147,8 @@ def _in_numbers(state: Mapping[str, Any], nodes: Sequence[int]) -> tuple[Any, ..
     return (
         *(state["current_term"], int(vote is not None), rank, ROLE_NUMBERS[state["role"]]),
         *(state["commit_index"], state.get("snapshot_index", 0), state.get("snapshot_term", 0)),
-        *((entry["term"], _code(entry["command"])) for entry in state["log"]),
+        [entry["term"] for entry in state["log"]],
+        [_code(entry["command"]) for entry in state["log"]],
     )
 
 

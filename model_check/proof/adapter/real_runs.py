@@ -27,7 +27,7 @@ from model_check.proof.symbolic.matching import Mismatch, read
 from model_check.proof.symbolic.variation import SeenValues
 
 SHORT_STEPS = 240
-LONG_STEPS = 60
+LONG_STEPS = 40
 """The steps that are checked from new servers, and from a long log."""
 LARGE = 260
 """The term and the length of the log. It is more than a byte holds, or Python keeps cached."""

@@ -13,8 +13,8 @@ from functools import partial
 from typing import Any
 
 from model_check.proof.adapter.cases import Case
-from model_check.proof.adapter.examples import any_example
 from model_check.proof.adapter.induction import Transition
+from model_check.proof.adapter.path_examples import PathExamples
 from model_check.proof.adapter.proved_paths import PlainStep, ProvedPaths, described_event
 from model_check.proof.adapter.real_cluster import RealCluster
 from model_check.proof.adapter.steps import outputs_of, reported
@@ -102,7 +102,7 @@ class Replayer:
         assumed = self._induction.assumed(case.node, case.shape)
         key = assumed, frozenset(transition.conditions), condition
         if key not in self._examples:
-            self._examples[key] = any_example(self._induction, transition, condition)
+            self._examples[key] = PathExamples(self._induction, transition, condition).search()
         return self._examples[key]
 
     def _replay(self, transition: Transition, branch: Branch | None = None) -> bool:

@@ -84,6 +84,7 @@ class Source:
         self._answer = answer
 
     def __call__(self, *arguments: Any) -> Any:
+        """The real result, unless an environment is `given`."""
         result = self._real(*arguments)
         if sys._getframe(1).f_globals.get("__name__") == "logging":  # no path has such a draw
             return result

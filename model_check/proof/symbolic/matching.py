@@ -263,14 +263,18 @@ class _Matcher:
     def _rows(self, rows: Rows, elements: Sequence[Any], address: Address) -> None:
         if self._example is None:
             return
+        if len(rows.forms) == 1 and isinstance(number := rows.forms[0], Integer):
+            _require({*map(type, elements)} <= {int})
+            self._found.columns.append((number.term, len(elements), dict(enumerate(elements))))
+            return
         leaves = (each for each in within_description(rows) if isinstance(each, Integer | OneOf))
         terms = [it.term if isinstance(it, Integer) else it.code for it in leaves]
         columns: dict[Sym, dict[int, int]] = {term: {} for term in (*terms, rows.tag)}
         positions = range(len(elements))
         tags = self._example.column(rows.tag, positions)
         for position, element in enumerate(elements):
-            number, found = self._element(rows.forms, tags[position], element, address)
-            for term, value in (*found.scalars, *[(rows.tag, number)] * (rows.tag is not ZERO)):
+            tag, found = self._element(rows.forms, tags[position], element, address)
+            for term, value in (*found.scalars, *[(rows.tag, tag)] * (rows.tag is not ZERO)):
                 _require(columns[term].setdefault(position, value) == value)
             self._found.opaque += found.opaque[: 0 if position else None]
         self._found.columns += ((term, len(elements), own) for term, own in columns.items())
