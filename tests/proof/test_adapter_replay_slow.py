@@ -88,7 +88,8 @@ def test_a_wrong_model_costs_the_proof(name, tmp_path):
 
 
 @pytest.mark.parametrize(
-    "condition", ["len(self.n.log) > 10**7", "(now := time.time()) > now + 1.0", "self.n.term**2 == 2"]
+    "condition",
+    ["len(self.n.log) > 10**7", "(now := time.time()) > now + 1.0", "self.n.term**2 == 2"],
 )
 def test_a_path_that_is_not_replayed_costs_the_proof(condition, tmp_path):
     hook = with_hook(f"if {condition}:\n    self.marks += 1  # never replayed")
