@@ -22,14 +22,9 @@ from model_check.proof.adapter.sampling import Sample
 from model_check.proof.adapter.shapes import Generalised, Shape, generalised
 from model_check.proof.adapter.steps import SentMessage, StepResult
 from model_check.proof.interpreter.terms import TRUE, Sym
-from model_check.proof.symbolic.descriptions import (
-    Address,
-    Compound,
-    Description,
-    Subset,
-    opaque_of,
-)
+from model_check.proof.symbolic.descriptions import Address, Compound, Description, Subset
 from model_check.proof.symbolic.formulas import unknowns_in
+from model_check.proof.symbolic.opaques import opaque_of
 
 SERVER = "self"
 """The name from which the fields of a server are written."""

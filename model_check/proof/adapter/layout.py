@@ -29,18 +29,16 @@ from model_check.proof.symbolic.descriptions import (
     as_one_of,
     integer_of,
     is_option,
-    joined,
     kind_of,
-    merged_rows,
-    opaque_of,
-    widened,
     with_codes,
     with_terms,
 )
 from model_check.proof.symbolic.domains import COLLECTIONS
 from model_check.proof.symbolic.formulas import POSITION
 from model_check.proof.symbolic.heap import Encoding, copy_described
+from model_check.proof.symbolic.merging import merged_rows
 from model_check.proof.symbolic.objects import Attribute
+from model_check.proof.symbolic.opaques import joined, opaque_of, widened
 
 COMMAND = re.compile(r"v\d+")
 """The commands of the random runs."""

@@ -44,10 +44,8 @@ from model_check.proof.symbolic.descriptions import (
     Rows,
     Subset,
     as_one_of,
-    concatenated,
     integer_of,
     kind_of,
-    merged,
     with_codes,
     with_terms,
     within_description,
@@ -55,6 +53,7 @@ from model_check.proof.symbolic.descriptions import (
 from model_check.proof.symbolic.execution import Refused
 from model_check.proof.symbolic.formulas import POSITION, unknown
 from model_check.proof.symbolic.loop_heads import term_like
+from model_check.proof.symbolic.merging import concatenated, merged
 
 
 class Leaf(NamedTuple):

@@ -11,12 +11,16 @@ without being followed is refused.
 - `errors` refuses each exception that Python itself would not raise.
 - `stand_ins` has the base of all stand-ins, and that of data whose content is not followed. The
   others are in `scalars` with its `arithmetic`, `lists`, `subsets`, `encodings` and `iteration`.
-- `heap` turns live `objects` into immutable `descriptions`, and back. `sameness` compares those.
-  `branches` uses them to merge paths, and `loops` with `loop_heads` to summarise a loop of unknown
-  length.
+- Data that is not followed has one of the `domains`. Its operations are in `unknown_arithmetic`,
+  `unknown_comparisons`, `unknown_methods`, `unknown_containers` and `unknown_calls`, on top of
+  `operands` and `lengths`.
+- `orders` and `unordered_lists` keep the order of a set unknown.
+- `heap` turns live `objects` into immutable `descriptions`, and back. `sameness` compares those,
+  `merging` joins them, and `opaques` drops their content. `branches` uses them to merge paths, and
+  `loops` with `loop_heads` to summarise a loop of unknown length.
 - `calls` decides what a call runs. `classes` redirects the calls that Python makes itself.
 - `library` lists the models of Python's library. They are in `built_ins`, `operations`, `texts`,
-  `loggers` and `methods`; and in `python_models`, `python_iterators`, `python_objects` and
-  `python_containers`, with their `primitives`.
+  `copies`, `loggers` and `methods`; and in `python_models`, `python_iterators`, `python_objects`
+  and `python_containers`, with their `primitives`.
 - `concrete` makes plain values from a solver's example, and compares them with a description.
 """

@@ -20,7 +20,6 @@ from model_check.proof.symbolic.descriptions import (
     Constant,
     Description,
     Rows,
-    merged,
     with_terms,
 )
 from model_check.proof.symbolic.execution import (
@@ -32,6 +31,7 @@ from model_check.proof.symbolic.execution import (
     note_traceback,
 )
 from model_check.proof.symbolic.heap import Builder, Describer
+from model_check.proof.symbolic.merging import merged
 from model_check.proof.symbolic.objects import Contents, contents, fill, is_value_kind
 from model_check.proof.symbolic.stand_ins import ListStore, StandIn, Store, SubsetStore
 

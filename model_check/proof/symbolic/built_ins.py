@@ -20,7 +20,6 @@ from typing import Any, NoReturn
 from model_check.proof.interpreter.terms import term_of
 from model_check.proof.symbolic import copies, encodings, operations
 from model_check.proof.symbolic.classes import is_rewritten
-from model_check.proof.symbolic.descriptions import opaque_of
 from model_check.proof.symbolic.encodings import REPR
 from model_check.proof.symbolic.errors import deliberate, real_call, require_genuine
 from model_check.proof.symbolic.execution import RUN
@@ -43,14 +42,16 @@ from model_check.proof.symbolic.objects import (
     indexed_dict,
     is_value_kind,
 )
+from model_check.proof.symbolic.opaques import opaque_of
+from model_check.proof.symbolic.operands import with_class
 from model_check.proof.symbolic.operations import is_stand_in
 from model_check.proof.symbolic.orders import require_order
 from model_check.proof.symbolic.scalars import Choice, decided, index_term, number, term_from
 from model_check.proof.symbolic.stand_ins import Store, Unknown
 from model_check.proof.symbolic.subsets import SymbolicSubset, real, undecided
+from model_check.proof.symbolic.unknown_arithmetic import converted
 from model_check.proof.symbolic.unknown_containers import UnknownContainer, View, container
 from model_check.proof.symbolic.unknown_methods import size_of
-from model_check.proof.symbolic.unknowns import converted, with_class
 from model_check.proof.symbolic.unordered_lists import UnorderedList, in_one_order
 
 
@@ -216,7 +217,8 @@ def _to_dict(kind: Any, values: Any = (), /, **keywords: Any) -> Any:
         return subset.converted(dict) if subset.kind is dict else subset.refuse()
     values = real(values)
     is_mapping = not is_stand_in(values) and hasattr(type(values), "keys")
-    return real_call(kind, values if is_mapping else RUN.models.to_dict(values), **keywords)
+    result = real_call(kind, values if is_mapping else RUN.models.to_dict(values), **keywords)
+    return require_order(result) if kind is OrderedDict else result  # ``==`` shows its order
 
 
 def _default_dict(factory: Any = None, /, *values: Any, **keywords: Any) -> Any:

@@ -191,7 +191,7 @@ def _of_method(method: Any, owner: Any) -> Any:
     if name == "__subclasses__":
         return lambda: wrapped(method())
     if name == "fromkeys" and owner in (dict, OrderedDict):
-        return lambda keys, *value: real_call(method, RUN.models.to_list(keys), *value)
+        return partial(_from_keys, owner)
     if function := methods.unbound(method):
         return partial(methods.on_container, function, owner)
     if isinstance(owner, str) and name in ("format", "join"):
@@ -213,6 +213,11 @@ def _of_object(method: Any, owner: Any) -> Any:
     if method.__name__ == "__getattribute__":
         return lambda name: attributes(owner) if name == "__dict__" else real_call(method, name)
     return method
+
+
+def _from_keys(kind: type, keys: Any, value: Any = None, /) -> Any:
+    """`dict.fromkeys`."""
+    return library.models()[kind](RUN.models.paired_with(keys, value))
 
 
 def _encoded_command(command: str, /, *codec: Any, **options: Any) -> Encoded:

@@ -30,7 +30,6 @@ from model_check.proof.symbolic.descriptions import (
     Opaque,
     Rows,
     Subset,
-    opaque_of,
     within_description,
 )
 from model_check.proof.symbolic.domains import COLLECTIONS, HASH, NUMBERS, TEXTS, AnyObject
@@ -38,6 +37,7 @@ from model_check.proof.symbolic.errors import deliberate
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.heap import Describer, Encoding, built, copy_described
 from model_check.proof.symbolic.objects import Attribute, indexed_dict, is_transparent
+from model_check.proof.symbolic.opaques import opaque_of
 
 COPY_METHODS = (
     *("__reduce__", "__reduce_ex__", "__getnewargs__", "__getnewargs_ex__", "__getstate__"),

@@ -5,45 +5,15 @@ between, descriptions can be compared, merged and generalised without running an
 code.
 """
 
-from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Iterator
-from dataclasses import dataclass, field, is_dataclass, replace
+from dataclasses import dataclass, field, replace
 from enum import Enum
-from functools import cache, lru_cache, partial, reduce
+from functools import cache, lru_cache
 from hashlib import sha256
-from itertools import islice
-from operator import or_
 from typing import Any
 
-from model_check.proof.interpreter.terms import (
-    FALSE,
-    TRUE,
-    ZERO,
-    Sym,
-    disjunction,
-    ite,
-    linear,
-    term_of,
-)
-from model_check.proof.symbolic.domains import (
-    ANY_TEXT,
-    ANYTHING,
-    COLLECTIONS,
-    COUNTS,
-    HASH,
-    LARGEST_COUNT,
-    NOTHING,
-    NUMBERS,
-    PLAIN,
-    SCALARS,
-    TEXTS,
-    AnyObject,
-    Domain,
-    domain_of_constant,
-    domain_of_kind,
-    has_special_methods,
-    magnitude,
-)
+from model_check.proof.interpreter.terms import FALSE, TRUE, ZERO, Sym, disjunction, ite, term_of
+from model_check.proof.symbolic.domains import ANYTHING, NOTHING, SCALARS, Domain, domain_of_kind
 from model_check.proof.symbolic.formulas import POSITION, at
 
 type Address = tuple[int, ...]
@@ -196,7 +166,6 @@ class Subset:
 type Description = Constant | Integer | OneOf | Opaque | Reference | Compound | Rows | Subset
 
 NO_ROWS = Rows(ZERO, ())
-_MOST_COMPARED = 16
 
 _CODES: dict[Constant, int] = {}
 _CONSTANTS: dict[int, Constant] = {}
@@ -292,192 +261,6 @@ def within_description(value: Description) -> Iterator[Description]:
             yield from within_description(part)
 
 
-def merged(condition: Sym, first: Description, second: Description) -> Description | None:
-    """``first`` if the condition holds, else ``second``; None if their structures differ."""
-    if first == second:
-        return first
-    match first, second:
-        case Compound(), Compound() if (first.kind, first.keys) == (second.kind, second.keys):
-            parts = _merged_parts(condition, first.parts, second.parts)
-            is_frozen = first.is_frozen or second.is_frozen
-            return None if parts is None else Compound(first.kind, first.keys, parts, is_frozen)
-        case Rows(), Rows():
-            length = ite(condition, first.length, second.length)
-            return merged_rows(condition, first, second, length)
-        case Subset(), Subset() if (first.kind, first.keys) == (second.kind, second.keys):
-            has = tuple(ite(condition, *pair) for pair in zip(first.has, second.has, strict=True))
-            parts = _merged_parts(condition, first.parts, second.parts)
-            is_sorted = first.is_sorted and second.is_sorted
-            return None if parts is None else Subset(first.kind, first.keys, has, parts, is_sorted)
-        case _:
-            return _merged_leaves(condition, first, second)
-
-
-def _merged_parts(
-    condition: Sym, first: tuple[Description, ...], second: tuple[Description, ...]
-) -> tuple[Description, ...] | None:
-    if len(first) != len(second):
-        return None
-    parts = []
-    for pair in zip(first, second, strict=True):
-        if (part := merged(condition, *pair)) is None:
-            return None
-        parts.append(part)
-    return tuple(parts)
-
-
-def _merged_leaves(condition: Sym, first: Description, second: Description) -> Description | None:
-    one, other = integer_of(first), integer_of(second)
-    if one is not None and other is not None:
-        return Integer(ite(condition, one, other))
-    left, right = as_one_of(first), as_one_of(second)
-    if left and right:
-        options = with_codes(option for _, option in (*left.options, *right.options))
-        may_be_text = left.may_be_text or right.may_be_text
-        return OneOf(ite(condition, left.code, right.code), options, may_be_text)
-    # A value whose content is not followed may as well be any other of its class.
-    if not all(isinstance(each, Constant | Integer | Opaque) for each in (first, second)):
-        return None
-    if not (isinstance(first, Opaque) or isinstance(second, Opaque)):
-        return None
-    both = joined(opaque_of(first), opaque_of(second))
-    if {kind_of(first), kind_of(second)}.isdisjoint(COLLECTIONS):
-        own = (domain_of(it).kinds for it in (first, second) if isinstance(it, Opaque))
-        is_data = all(type(it.value) in ATOMS for it in (first, second) if type(it) is Constant)
-        is_alike = both.values.kinds <= NUMBERS or both.values.kinds in own
-        return both if is_alike and is_data else None
-    return both if both.kind and type(first) is type(second) else None
-
-
-def opaque(values: Domain, origin: tuple[str, int] | None = None) -> Opaque:
-    """The description of any value of a domain."""
-    return Opaque(values.kind, origin=origin, values=values)
-
-
-def joined(first: Opaque, second: Opaque) -> Opaque:
-    """A description of the values of both."""
-    if first.kind is not second.kind or first.kind not in COLLECTIONS:
-        return opaque(domain_of(first) | domain_of(second), first.origin or second.origin)
-    return replace(
-        first,
-        values=first.values | second.values,
-        keys=first.keys | second.keys,
-        default=first.default if first.default is second.default else None,
-        is_frozen=first.is_frozen or second.is_frozen,
-    )
-
-
-def has_classes(value: Opaque, real: Any) -> bool:
-    """Whether a real value has the described class; and so have the first elements within it."""
-    if value.kind not in COLLECTIONS:
-        return value.values.has_class_of(real)
-    if type(real) is not value.kind:
-        return False
-    keys, values = (real, real.values()) if isinstance(real, dict) else ((), real)
-    pairs = (value.keys, keys), (value.values, values)
-    return all(own.has_class_of(it) for own, parts in pairs for it in islice(parts, _MOST_COMPARED))
-
-
-def widened(value: Opaque) -> Opaque:
-    """A description that further steps are likely to keep: it has one of a few bounds, and a
-    container may have any text."""
-    values, keys = value.values.widened(), value.keys.widened()
-    if value.kind in COLLECTIONS:
-        values, keys = (replace(it, is_ascii=it.kinds.isdisjoint(TEXTS)) for it in (values, keys))
-    return replace(value, values=values, keys=keys)
-
-
-def opaque_of(value: Description) -> Opaque:
-    """The description of a value whose content is no longer followed."""
-    if isinstance(value, Opaque):
-        return value
-    if not (isinstance(value, Compound | Subset) and value.kind in COLLECTIONS):
-        return opaque(domain_of(value))
-    if not issubclass(value.kind, dict):
-        has_keys = isinstance(value, Subset) or value.kind in (set, frozenset)
-        parts = map(_of_key, value.keys) if has_keys else map(_of_elements, value.parts)
-        return Opaque(value.kind, values=reduce(or_, parts, NOTHING))
-    items = dict(zip(value.keys, value.parts, strict=True))
-    factory = items.pop(("default_factory",), None) if value.kind is defaultdict else None
-    return Opaque(
-        value.kind,
-        values=reduce(or_, map(domain_of, items.values()), NOTHING),
-        keys=reduce(or_, map(_of_key, items), NOTHING),
-        default=factory and _made_by(factory),
-    )
-
-
-def _of_key(key: object) -> Domain:
-    if type(key) is tuple:
-        return PLAIN if all(_of_key(each) != ANYTHING for each in key) else ANYTHING
-    return domain_of_constant(key)
-
-
-def _of_elements(part: Description) -> Domain:
-    if isinstance(part, Rows):
-        return reduce(or_, map(domain_of, part.forms), NOTHING)
-    if isinstance(part, Compound) and part.kind is AnyOrder:
-        return reduce(or_, map(domain_of, part.parts), NOTHING)
-    return domain_of(part)
-
-
-def _made_by(factory: Description) -> type | None:
-    """The class of scalars that is the factory of a `defaultdict`, perhaps within a `partial`."""
-    match factory:
-        case Compound(parts=(_, Compound(parts=(inner,)), _)) if factory.kind is partial:
-            return _made_by(inner)
-        case Constant(kind) if any(kind is each for each in (int, float, str, bytes, bool)):
-            return kind  # type: ignore[no-any-return]
-        case _:
-            return None
-
-
-def domain_of(value: Description) -> Domain:
-    """A domain that has each value with this description."""
-    match value:
-        case Constant():
-            return domain_of_constant(value.value)
-        case Integer():
-            return domain_of_term(value.term)
-        case OneOf():
-            options = (domain_of(option) for _, option in value.options)
-            return reduce(or_, options, ANY_TEXT if value.may_be_text else NOTHING)
-        case Opaque() if value.kind not in COLLECTIONS:
-            return value.values
-        case Compound() if getattr(value.kind, "kind", None) in TEXTS:  # an encoding
-            return Domain(frozenset({value.kind.kind}), is_ascii=value.kind.is_ascii(value))
-        case _:
-            return PLAIN if _is_plain(value) else ANYTHING
-
-
-def domain_of_term(term: Sym) -> Domain:
-    """The domain of an integer whose unknowns are terms, indexes and counts."""
-    constant, factors = linear(term)
-    total = magnitude(sum(map(abs, factors.values()))) * LARGEST_COUNT
-    return replace(COUNTS, bound=total + magnitude(constant))
-
-
-def _is_plain(value: Description) -> bool:
-    if isinstance(value, Opaque):
-        inner = [value.values, value.keys]
-    elif isinstance(value, Rows):
-        inner = [*map(domain_of, value.forms)]
-    elif isinstance(value, Compound | Subset) and _is_plain_kind(value.kind):
-        is_built_in = value.kind in COLLECTIONS
-        inner = [*map(domain_of, value.parts), *map(_of_key, value.keys if is_built_in else ())]
-    else:
-        return False
-    return all(each.kinds.isdisjoint((AnyObject, HASH)) for each in inner)
-
-
-def _is_plain_kind(kind: object) -> bool:
-    if kind in COLLECTIONS or kind is AnyOrder:
-        return True
-    if not isinstance(kind, type) or "<locals>" in kind.__qualname__:
-        return False
-    return (is_dataclass(kind) or hasattr(kind, "_fields")) and not has_special_methods(kind)
-
-
 def kind_of(value: Description) -> type | None:
     """The class of the values that are described; None if there is not just one."""
     match value:
@@ -499,30 +282,3 @@ def as_one_of(value: Description) -> OneOf | None:
     if isinstance(value, OneOf) or (isinstance(value, Constant) and is_option(value.value)):
         return coded(value)
     return None
-
-
-def merged_rows(condition: Sym, first: Rows, second: Rows, length: Sym) -> Rows:
-    """Rows with the elements of ``first`` where the condition holds, else those of ``second``."""
-    if not first.forms or not second.forms:
-        return replace(first if first.forms else second, length=length)
-    forms = list(first.forms)
-    tag = ZERO
-    for when, form in second.cases():
-        for number, own in enumerate(forms):
-            is_second = ~condition & when
-            if (both := merged(~is_second, own, form)) is not None:
-                forms[number] = both
-                break
-        else:
-            number = len(forms)
-            forms.append(form)
-        tag = ite(when, term_of(number), tag)
-    return Rows(length, tuple(forms), ite(condition, first.tag, tag))
-
-
-def concatenated(first: Rows, second: Rows) -> Rows:
-    """The elements of one list, and then those of another."""
-    if first.length is ZERO or second.length is ZERO:
-        return second if first.length is ZERO else first
-    moved = second.part(-first.length, second.length)
-    return merged_rows(first.length > POSITION, first, moved, first.length + second.length)

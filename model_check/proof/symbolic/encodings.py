@@ -28,7 +28,6 @@ from model_check.proof.symbolic.descriptions import (
     Rows,
     Subset,
     code_of,
-    domain_of,
     with_codes,
     within_description,
 )
@@ -38,6 +37,8 @@ from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.heap import Encoding, built, copy_described, is_constant
 from model_check.proof.symbolic.lengths import note_least_length
 from model_check.proof.symbolic.objects import Attribute, indexed_dict
+from model_check.proof.symbolic.opaques import domain_of
+from model_check.proof.symbolic.operands import arguments_of, by_samples, refuse, sampled
 from model_check.proof.symbolic.orders import has_order
 from model_check.proof.symbolic.sameness import are_same, may_be_same
 from model_check.proof.symbolic.stand_ins import (
@@ -51,7 +52,6 @@ from model_check.proof.symbolic.stand_ins import (
     remembered,
 )
 from model_check.proof.symbolic.unknown_methods import call_method, codec_of
-from model_check.proof.symbolic.unknowns import arguments_of, by_samples, refuse, sampled
 
 JSON = Encoding("json", str)
 PICKLE = Encoding("pickle", bytes)

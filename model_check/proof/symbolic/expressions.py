@@ -95,6 +95,14 @@ def _element_and_clauses(node: _Comprehension) -> tuple[ast.expr, list[ast.compr
     return load("__part__"), [*node.generators, ast.comprehension(store("__part__"), parts, [], 0)]
 
 
+def depth_of(target: ast.expr) -> int:
+    """How many levels of a value an assignment to this target takes apart."""
+    if isinstance(target, ast.Starred):
+        return depth_of(target.value)
+    is_divided = isinstance(target, ast.Tuple | ast.List)
+    return 1 + max(map(depth_of, getattr(target, "elts", ())), default=0) if is_divided else 0
+
+
 def _opened(node: ast.MatchSequence | ast.MatchMapping) -> ast.pattern:
     """The form of a pattern for a value that is `patterns.Open`."""
     parts = [*node.patterns]
@@ -132,7 +140,10 @@ class ExpressionRewriter:
         star = kinds.index(ast.Starred) if ast.Starred in kinds else None
         parts = [self.visit(it.value if type(it) is ast.Starred else it) for it in target.elts]
         counts = ast.Constant(len(parts)), ast.Constant(star)
-        return ast.Tuple(parts, ast.Store()), hook("unpacked", value, *counts)
+        value = hook("unpacked", value, *counts)
+        if any(depths := tuple(map(depth_of, parts))):
+            value = hook("with_ordered_parts", value, ast.Constant(depths))  # type: ignore[arg-type]
+        return ast.Tuple(parts, ast.Store()), value
 
     def pattern(self, node: Any) -> Any:
         """The rewritten form of a pattern."""
@@ -170,6 +181,9 @@ class ExpressionRewriter:
     def _starred(self, node: ast.Starred) -> ast.expr:
         value = self.visit(node.value)
         return ast.Starred(hook("native", value) if type(node.ctx) is ast.Load else value, node.ctx)
+
+    def _yieldfrom(self, node: ast.YieldFrom) -> ast.expr:
+        return ast.YieldFrom(hook("require_order", self.visit(node.value)))
 
     def _attribute(self, node: ast.Attribute) -> ast.expr:
         value = self.visit(node.value)

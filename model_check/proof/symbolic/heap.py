@@ -26,14 +26,14 @@ from model_check.proof.symbolic.descriptions import (
     Reference,
     Rows,
     Subset,
-    concatenated,
-    domain_of,
     with_terms,
 )
 from model_check.proof.symbolic.domains import COLLECTIONS
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.formulas import at
+from model_check.proof.symbolic.merging import concatenated
 from model_check.proof.symbolic.objects import assembled, blank, contents, fill, is_value_kind
+from model_check.proof.symbolic.opaques import domain_of
 from model_check.proof.symbolic.scalars import choice, decided, number
 from model_check.proof.symbolic.stand_ins import (
     ListStore,

@@ -44,7 +44,9 @@ from model_check.proof.symbolic.patterns import (
     IsNone,
     IsTrue,
     Open,
+    ordered_within,
     unpacked,
+    with_ordered_parts,
 )
 from model_check.proof.symbolic.primitives import is_caught, refuse_waiting
 from model_check.proof.symbolic.scalars import decided
@@ -71,10 +73,13 @@ __all__ = [
     "modulo",
     "new_set",
     "opened",
+    "ordered_within",
     "repeat",
+    "require_order",
     "sequence",
     "spliced",
     "unpacked",
+    "with_ordered_parts",
     "writable",
 ]
 

@@ -32,15 +32,13 @@ from model_check.proof.symbolic.descriptions import (
     Rows,
     Subset,
     as_one_of,
-    concatenated,
     integer_of,
-    merged,
-    merged_rows,
     with_terms,
     within_description,
 )
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.formulas import POSITION
+from model_check.proof.symbolic.merging import concatenated, merged, merged_rows
 from model_check.proof.symbolic.sameness import are_same
 
 
@@ -155,6 +153,9 @@ class Head:
         self.variables: dict[Address, Variable] = {}
         self.columns: set[SymFunction] = set()
         """The unknowns in the content of the `Growing` lists."""
+        self._renewed: set[int] = set()
+        """The objects with opaque data that iterations change. With the same description, that may
+        be another value, of which the path knows nothing."""
         self.is_stable = True
         """Whether the last call of `regular` has left the variables as they were."""
 
@@ -173,6 +174,7 @@ class Head:
     def changes(self) -> dict[int, Description]:
         """The content of each object of the snapshot that has a variable, or holds a list."""
         numbers = {address[0] for address in self.variables} | self._snapshot.holders
+        numbers |= self._renewed
         return {number: self._at(self._first_of(number), (number,)) for number in numbers}
 
     def facts(self) -> Iterator[Sym]:
@@ -218,8 +220,7 @@ class Head:
 
     def _collect(self, change: Change, address: Address, found: dict[Address, Change]) -> bool:
         old, new = change
-        # Opaque data with the same description may be another value.
-        if address not in self.variables and old == new and not isinstance(old, Compound | Opaque):
+        if address not in self.variables and old == new and not isinstance(old, Compound):
             return True
         if not (isinstance(old, Compound) and isinstance(new, Compound)):
             found[address] = change
@@ -251,7 +252,10 @@ class Head:
             if (fitting := self._fitted(new, outcome, changes, is_first)) is not None:
                 new = fitting
                 regular.append((outcome, changes))
-        self.is_stable = new == old
+        changed = (each for outcome, _ in regular for each in outcome.changes.items())
+        renewed = {it for it, value in changed if Opaque in map(type, within_description(value))}
+        self.is_stable = new == old and renewed <= self._renewed
+        self._renewed |= renewed
         self.variables = new
         return regular
 

@@ -36,7 +36,6 @@ from model_check.proof.symbolic.descriptions import (
     Description,
     Integer,
     Rows,
-    merged_rows,
     with_terms,
 )
 from model_check.proof.symbolic.execution import RUN, Branch
@@ -51,6 +50,7 @@ from model_check.proof.symbolic.loop_heads import (
     term_in,
     term_like,
 )
+from model_check.proof.symbolic.merging import merged_rows
 
 STRICT_PHASES = 2
 MOST_PHASES = 4

@@ -31,7 +31,6 @@ from model_check.proof.symbolic.descriptions import (
     Rows,
     Subset,
     code_of_text,
-    has_classes,
     within_description,
 )
 from model_check.proof.symbolic.example import Example, Table
@@ -44,6 +43,7 @@ from model_check.proof.symbolic.objects import (
     indexed_dict,
     is_value_kind,
 )
+from model_check.proof.symbolic.opaques import has_classes
 from model_check.proof.symbolic.orders import are_unordered
 
 _DECODERS: dict[Encoding, Callable[[Any], Any]] = {

@@ -112,7 +112,8 @@ def _require_order(name: str, owner: Any, arguments: list[Any]) -> None:
     is_mapping = issubclass(type(own), Mapping)
     if name in ("_make", "extend") or (is_mapping and name in ("__init__", "update", "subtract")):
         for each in arguments:
-            if not (is_mapping and issubclass(type(each), dict)):  # its keys keep their mark
+            keeps_marks = is_mapping and not issubclass(type(own), OrderedDict)
+            if not (keeps_marks and issubclass(type(each), dict)):
                 require_order(each)
 
 

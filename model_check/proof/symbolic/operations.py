@@ -27,6 +27,7 @@ from model_check.proof.symbolic.iteration import (
 )
 from model_check.proof.symbolic.lists import SymbolicList
 from model_check.proof.symbolic.objects import contents, is_transparent, is_value_kind
+from model_check.proof.symbolic.operands import identity, narrowed
 from model_check.proof.symbolic.orders import require_order
 from model_check.proof.symbolic.sameness import may_be_same
 from model_check.proof.symbolic.scalars import Choice, Number, decided, index_term
@@ -34,7 +35,6 @@ from model_check.proof.symbolic.stand_ins import StandIn, Unknown, remembered
 from model_check.proof.symbolic.subsets import SymbolicSubset, real, undecided
 from model_check.proof.symbolic.unknown_containers import UnknownContainer, View
 from model_check.proof.symbolic.unknown_methods import contains, element
-from model_check.proof.symbolic.unknowns import identity, narrowed
 from model_check.proof.symbolic.unordered_lists import UnorderedList
 
 MISSING = object()
@@ -60,7 +60,7 @@ def identical(first: Any, second: Any) -> bool:
         return _is_choice(second, first)
     kinds = type(first), type(second)
     if Unknown in kinds or Encoded in kinds:
-        return first is second or _is_unknown(first, second)
+        return _is_unknown(first, second)
     if kinds[0] is kinds[1] and kinds[0] in (str, bytes, float) and first == second:
         _refuse_identity()
     if all(kind in (int, Number) for kind in kinds):
@@ -83,6 +83,8 @@ def _is_unknown(first: Any, second: Any) -> bool:
     own, other = (first, second) if type(first) in (Unknown, Encoded) else (second, first)
     values = own.as_unknown().domain
     if not values.is_typed:
+        if own is other:
+            return True
         if type(other) is object and AnyObject not in values.kinds:  # plain data is no sentinel
             return False
         return remembered(("is", own.identity, identity(other)), RUN.guess)
@@ -93,7 +95,7 @@ def _is_unknown(first: Any, second: Any) -> bool:
     own, other = narrowed(own), narrowed(other)
     if Unknown not in (type(own), type(other)):
         return identical(own, other)
-    if own.__class__ is other.__class__ and own == other:
+    if own is other or (own.__class__ is other.__class__ and own == other):
         _refuse_identity()
     return False
 
@@ -148,8 +150,20 @@ def is_known_key(value: object) -> bool:
     return not is_stand_in(value)
 
 
+def _require_hashable(value: Any) -> None:
+    """Refuse a stand-in for which Python may raise TypeError before it compares any key."""
+    if type(value) is tuple:
+        for part in value:
+            _require_hashable(part)
+    elif type(value) is Unknown and not value.domain.is_typed:
+        value.refuse()
+    elif value.__class__ in CONTAINERS or type(value) is UnknownContainer:
+        RUN.refuse(f"a {value.__class__.__name__} as a key", "Use a number or a string.")
+
+
 def key_among(keys: Any, value: object) -> Any:
     """The key that equals a value, which may have unknowns; `MISSING` if there is none."""
+    _require_hashable(value)
     return next((key for key in keys if key == value), MISSING)
 
 

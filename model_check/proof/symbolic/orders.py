@@ -9,10 +9,12 @@ differences are allowed, as they are passed on:
 """
 
 import gc
+import json
+from collections import OrderedDict
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import partial
-from itertools import combinations
+from itertools import combinations, dropwhile
 from types import MappingProxyType
 from typing import Any, NoReturn
 
@@ -79,7 +81,8 @@ def _relies_on_order(keys: Any) -> bool:
 
 def _note_unordered(keys: list[Any]) -> None:
     real = {*map(decided, keys)}
-    real |= {str(int(each)) for each in real if isinstance(each, int)}  # as JSON writes them
+    in_json = (each for each in real if each is None or isinstance(each, int | float))
+    real |= {json.dumps(each) for each in in_json}
     if not real <= _keys().unordered:
         if any(len(each & (real | _keys().unordered)) > 1 for each in _keys().relied_on):
             refuse_order()
@@ -256,7 +259,11 @@ def _are_alike(first: Description, second: Description) -> Sym:
         return term_of(all(one == other for one, other in counts))
     others = second.parts
     if first.keys != second.keys:
-        if not (others and {*first.keys} == {*second.keys} and are_unordered(first.keys)):
+        if not issubclass(first.kind, dict) or first.kind is OrderedDict:
+            return FALSE
+        pairs = zip(first.keys, second.keys, strict=False)
+        moved = {key for key, _ in dropwhile(lambda pair: pair[0] == pair[1], pairs)}
+        if not (others and {*first.keys} == {*second.keys} and moved <= _keys().unordered):
             return FALSE
         others = tuple(others[second.keys.index(key)] for key in first.keys)
     return conjunction(
@@ -292,6 +299,8 @@ class _Growth:
         self._additions += len(parts) > self._size
         added = parts[self._first :]
         if self._additions > 1 and len(added) > 1:
+            if issubclass(type(self._container), OrderedDict):  # ``==`` shows its order
+                refuse_order()
             if not issubclass(type(self._container), ListStore):
                 _note_unordered(added)
             elif Rows not in map(type, added):

@@ -31,6 +31,27 @@ def unpacked(value: Any, count: int, star: int | None) -> Any:
     return parts
 
 
+def ordered_within(value: Any, depth: int) -> Any:
+    """A value that Python itself is about to take apart, so many levels deep."""
+    if depth:
+        require_order(value)
+    if depth > 1:
+        if type(value) is not SymbolicList and not issubclass(type(value), tuple | list):
+            RUN.refuse("nested targets for this value", "Take it apart in two statements.")
+        for part in value:
+            ordered_within(part, depth - 1)
+    return value
+
+
+def with_ordered_parts(parts: Any, depths: tuple[int, ...]) -> Any:
+    """The result of `unpacked`, for targets some of which take their value apart in turn."""
+    if not issubclass(type(parts), tuple):
+        parts = unpacked(RUN.models.to_list(parts), len(depths), None)
+    for part, depth in zip(parts, depths, strict=False):
+        ordered_within(part, depth)
+    return parts
+
+
 def _taken(elements: Generated, count: int) -> Any:
     """The elements that Python takes for some targets. It asks for one more, to see the end."""
     return unpacked(RUN.models.to_list(RUN.models.sliced(elements, count + 1)), count, None)

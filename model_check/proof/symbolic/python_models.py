@@ -129,6 +129,11 @@ def set_items(target: dict[Any, Any], pairs: Iterable[Any]) -> None:
         target[key] = value  # noqa: PERF403 - `update` calls this function
 
 
+def paired_with(keys: Iterable[Any], value: Any) -> Iterable[Any]:
+    """The items for `dict.fromkeys`."""
+    return ((key, value) for key in keys)
+
+
 def to_dict(pairs: Iterable[Any]) -> Any:
     """`dict` of pairs."""
     result: dict[Any, Any] = {}

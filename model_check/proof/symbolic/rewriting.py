@@ -19,6 +19,7 @@ from typing import Any
 
 from model_check.proof.symbolic.expressions import (
     ExpressionRewriter,
+    depth_of,
     hook,
     hook_value,
     is_on,
@@ -235,6 +236,8 @@ class _FunctionRewriter:
         if len(targets) == 1:
             target, value = self._expression.assignment(targets[0], value)
             return ast.Assign([target], value)
+        if depth := max(map(depth_of, targets)):
+            value = hook("ordered_within", value, ast.Constant(depth))
         return ast.Assign([self._expression.visit(each) for each in targets], value)
 
     def _annassign(self, node: ast.AnnAssign, _: _Context) -> list[ast.stmt]:
@@ -361,7 +364,8 @@ class _FunctionRewriter:
         loop.body = [ast.Pass(), *self._block(node.body, replace(context, is_in_native_loop=True))]
         loop.orelse = self._block(node.orelse, context)
         if isinstance(loop, ast.For):
-            loop.target = self._expression.visit(loop.target)
+            loop.target = store("__element__")
+            loop.body.insert(0, self._assignment([node.target], load("__element__")))
             loop.iter = hook("native", self._expression.visit(loop.iter))
         else:
             loop.test = self._expression.visit(loop.test)

@@ -30,12 +30,12 @@ from model_check.proof.symbolic.descriptions import (
     Rows,
     Subset,
     as_one_of,
-    concatenated,
     integer_of,
     within_description,
 )
 from model_check.proof.symbolic.formulas import POSITION, always, within
 from model_check.proof.symbolic.heap import Encoding
+from model_check.proof.symbolic.merging import concatenated
 
 
 def are_same(first: Description, second: Description) -> Sym:

@@ -28,13 +28,13 @@ from model_check.proof.symbolic.descriptions import (
     Integer,
     OneOf,
     code_of,
-    domain_of_term,
     is_option,
     kind_of,
 )
 from model_check.proof.symbolic.domains import ANY_TEXT
 from model_check.proof.symbolic.errors import deliberate, real_call
 from model_check.proof.symbolic.execution import RUN
+from model_check.proof.symbolic.opaques import domain_of_term
 from model_check.proof.symbolic.stand_ins import (
     ARITHMETIC,
     BITWISE,

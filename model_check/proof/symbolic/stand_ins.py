@@ -15,12 +15,11 @@ from model_check.proof.symbolic.descriptions import (
     Description,
     Integer,
     Opaque,
-    domain_of,
-    opaque,
     within_description,
 )
 from model_check.proof.symbolic.domains import CONTAINERS, LARGEST_COUNT, Domain, domain_of_kind
 from model_check.proof.symbolic.execution import RUN, Refused
+from model_check.proof.symbolic.opaques import domain_of, opaque
 
 ARITHMETIC = ("add", "sub", "mul", "truediv", "floordiv", "mod", "pow")
 BITWISE = ("and", "or", "xor", "lshift", "rshift")
@@ -94,7 +93,7 @@ def may_be_too_long(value: Description) -> None:
 
 
 class Unknown(StandIn):
-    """Any value of a domain. `unknowns` and `unknown_methods` define its operations.
+    """Any value of a domain. The modules ``unknown_*`` define its operations.
 
     Unless its domain has only scalars, it may be an object that the code also holds elsewhere. Such
     a one can only be stored, shown, and compared for equality.

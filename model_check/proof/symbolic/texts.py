@@ -15,7 +15,7 @@ from typing import Any
 from model_check.proof.interpreter.terms import ONE, TRUE, disjunction, term_of
 from model_check.proof.symbolic.branches import with_merged_paths
 from model_check.proof.symbolic.copies import is_rebuilt_from_repr, own_method
-from model_check.proof.symbolic.descriptions import ATOMS, OneOf, Opaque, Rows, domain_of, opaque_of
+from model_check.proof.symbolic.descriptions import ATOMS, OneOf, Opaque, Rows
 from model_check.proof.symbolic.domains import ANY_TEXT, ANYTHING, AnyObject
 from model_check.proof.symbolic.encodings import REPR, Encoded, written
 from model_check.proof.symbolic.errors import deliberate, real_call
@@ -23,6 +23,8 @@ from model_check.proof.symbolic.execution import RUN, note_traceback
 from model_check.proof.symbolic.formulas import POSITION, always, within
 from model_check.proof.symbolic.heap import copy_described, element_of, is_constant
 from model_check.proof.symbolic.objects import contents
+from model_check.proof.symbolic.opaques import domain_of, opaque_of
+from model_check.proof.symbolic.operands import narrowed, refuse
 from model_check.proof.symbolic.orders import is_unordered
 from model_check.proof.symbolic.scalars import Choice, Number
 from model_check.proof.symbolic.stand_ins import (
@@ -32,7 +34,6 @@ from model_check.proof.symbolic.stand_ins import (
     Unknown,
     may_be_too_long,
 )
-from model_check.proof.symbolic.unknowns import narrowed, refuse
 from model_check.proof.symbolic.unordered_lists import in_one_order
 
 _SHOWING = ("__format__", "__str__", "__repr__")

@@ -10,17 +10,17 @@ from typing import Any
 
 from model_check.proof.symbolic.domains import ANYTHING, SCALARS, Domain, domain_of_constant
 from model_check.proof.symbolic.execution import RUN
-from model_check.proof.symbolic.stand_ins import Unknown
-from model_check.proof.symbolic.unknown_methods import call_method
-from model_check.proof.symbolic.unknowns import (
+from model_check.proof.symbolic.operands import (
     arguments_of,
     by_samples,
     domain,
     is_scalar,
     like,
-    require_usual_period,
     sampled,
 )
+from model_check.proof.symbolic.stand_ins import Unknown
+from model_check.proof.symbolic.unknown_arithmetic import require_usual_period
+from model_check.proof.symbolic.unknown_methods import call_method
 
 DIGESTS = (hashlib.md5, hashlib.sha1, hashlib.sha256, hashlib.sha512)
 _BY_SAMPLES = (*DIGESTS, zlib.crc32, zlib.adler32, binascii.crc32, bin, hex)

@@ -10,20 +10,15 @@ from dataclasses import replace
 from functools import partial
 from typing import Any, NoReturn
 
-from model_check.proof.symbolic.descriptions import (
-    Compound,
-    Opaque,
-    Rows,
-    domain_of,
-    opaque,
-    opaque_of,
-)
+from model_check.proof.symbolic.descriptions import Compound, Opaque, Rows
 from model_check.proof.symbolic.domains import COLLECTIONS, NOTHING, Domain
 from model_check.proof.symbolic.errors import deliberate, real_call
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.heap import copy_described
 from model_check.proof.symbolic.lengths import has_part, is_filled, length_of, note_least_length
 from model_check.proof.symbolic.lists import sequence
+from model_check.proof.symbolic.opaques import domain_of, opaque, opaque_of
+from model_check.proof.symbolic.operands import identity, is_scalar, operand, refuse
 from model_check.proof.symbolic.scalars import Number, index_term
 from model_check.proof.symbolic.stand_ins import (
     ORDERINGS,
@@ -33,15 +28,8 @@ from model_check.proof.symbolic.stand_ins import (
     define,
     remembered,
 )
+from model_check.proof.symbolic.unknown_comparisons import require_plain_data
 from model_check.proof.symbolic.unknown_methods import list_of
-from model_check.proof.symbolic.unknowns import (
-    has_equal_data,
-    identity,
-    is_scalar,
-    operand,
-    refuse,
-    require_plain_data,
-)
 
 _DICTS = (dict, defaultdict, Counter, OrderedDict)
 _SETS = (set, frozenset)
@@ -103,6 +91,7 @@ class UnknownContainer(UnknownStore, made_as="unknown"):
         else:
             require_plain_data(value, self)
             key = operand(value)
+            key = key if is_scalar(key) else object()  # it may have changed since it was asked for
         return bool(self._opaque.values.kinds) and has_part(self.state, ("has", identity(key)))
 
     def _value(self, key: object) -> Any:
@@ -349,7 +338,8 @@ class UnknownContainer(UnknownStore, made_as="unknown"):
 def _may_equal(own: UnknownContainer, other: Any) -> bool:
     if other.__class__ is own.__class__ and not other:
         return not own
-    return has_equal_data(own.state, other.state if type(other) is UnknownContainer else other)
+    require_plain_data(own, other)
+    return own is other or RUN.guess()
 
 
 def container(description: Opaque) -> UnknownContainer:

@@ -7,15 +7,14 @@ from functools import partial
 from typing import Any
 from uuid import UUID
 
-from model_check.proof.symbolic.descriptions import Rows, opaque
+from model_check.proof.symbolic.descriptions import Rows
 from model_check.proof.symbolic.domains import COUNTS, HASH, TEXTS, Domain
 from model_check.proof.symbolic.errors import deliberate, real_call
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.lengths import any_count, has_part, length_of
 from model_check.proof.symbolic.lists import sequence
-from model_check.proof.symbolic.scalars import Number, index_term
-from model_check.proof.symbolic.stand_ins import Unknown, define, remembered
-from model_check.proof.symbolic.unknowns import (
+from model_check.proof.symbolic.opaques import opaque
+from model_check.proof.symbolic.operands import (
     arguments_of,
     by_samples,
     domain,
@@ -25,6 +24,8 @@ from model_check.proof.symbolic.unknowns import (
     refuse,
     sampled,
 )
+from model_check.proof.symbolic.scalars import Number, index_term
+from model_check.proof.symbolic.stand_ins import Unknown, define, remembered
 
 _OF_TEXTS = frozenset(
     """capitalize casefold decode encode hex lower lstrip removeprefix removesuffix replace rstrip

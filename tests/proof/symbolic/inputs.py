@@ -3,8 +3,13 @@
 Import this after `rewrite_imports`, since it imports the classes of the records.
 """
 
+import math
+from collections import defaultdict
 from collections.abc import Iterator, Sequence
+from datetime import datetime
+from functools import reduce
 from itertools import product
+from operator import or_
 from typing import Any, NamedTuple
 
 from model_check.proof.interpreter.terms import TRUE, Sym, term_of
@@ -20,8 +25,11 @@ from model_check.proof.symbolic.descriptions import (
     with_codes,
     with_terms,
 )
+from model_check.proof.symbolic.domains import domain_of_constant
 from model_check.proof.symbolic.formulas import POSITION, always, at, unknown, within
+from model_check.proof.symbolic.heap import copy_described
 from model_check.proof.symbolic.objects import contents
+from model_check.proof.symbolic.opaques import opaque, opaque_of, widened
 from tests.proof.symbolic.programs.records import Draft, Record, Role
 
 SERVERS = (1, 2, 3)
@@ -79,6 +87,15 @@ def _subset(name: str, kind: type) -> Input:
     return Input(Subset(dict, SERVERS, has, values), samples)
 
 
+def _scalar(*samples: object) -> Input:
+    """Any value of the least domain that has these."""
+    return Input(opaque(reduce(or_, map(domain_of_constant, samples)).widened()), samples)
+
+
+def _container(*samples: object) -> Input:
+    return Input(widened(opaque_of(copy_described(samples[-1]))), samples)
+
+
 INPUTS = {
     "a": _integer("a"),
     "b": _integer("b"),
@@ -91,6 +108,14 @@ INPUTS = {
     "votes": _subset("votes", set),
     "voters": _subset("voters", list),
     "acks": _subset("acks", dict),
+    "now": _scalar(0.0, 0.25, -3.0, 1e9),
+    "amount": _scalar(0.0, -0.0, 0.5, -1.5, 2.0, 1e308, math.inf, -math.inf, math.nan),
+    "deadline": _scalar(None, 0, 3, 0.0, 2.5),
+    "date": _scalar(datetime(2027, 1, 10), datetime(1999, 12, 31, 23, 59, 59)),
+    "line": _scalar("", "a", "1", "a b", "ab,1,b", " 1 ", "\xe9", "\xb2", "\u20ac", "\ud800"),
+    "table": _container({}, {"1": ""}, {"a": "b", "": "1"}),
+    "tally": _container(defaultdict(int), defaultdict(int, a=0), defaultdict(int, a=2, b=1)),
+    "history": _container([], [0.5], [0.0, 2.0, -1.5]),
 }
 
 

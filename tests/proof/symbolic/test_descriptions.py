@@ -14,11 +14,10 @@ from model_check.proof.symbolic.descriptions import (
     OneOf,
     Rows,
     code_of,
-    concatenated,
-    merged,
     with_codes,
 )
 from model_check.proof.symbolic.formulas import POSITION, unknown
+from model_check.proof.symbolic.merging import concatenated, merged
 from model_check.proof.symbolic.sameness import are_same, may_be_same
 from model_check.proof.symbolic.solver import Example
 
