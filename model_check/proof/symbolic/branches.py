@@ -32,12 +32,12 @@ from model_check.proof.symbolic.execution import (
 )
 from model_check.proof.symbolic.heap import Builder, Describer
 from model_check.proof.symbolic.merging import merged
-from model_check.proof.symbolic.objects import Contents, contents, fill, is_value_kind
+from model_check.proof.symbolic.objects import Contents, contents, fill, has_identity, is_value_kind
 from model_check.proof.symbolic.stand_ins import ListStore, StandIn, Store, SubsetStore
 
-_VIEWS: tuple[type, ...] = (type({}.keys()), type({}.values()), type({}.items()))
 _RESULT = (-1,)
-"""The address of what a part returns. That of an object of the snapshot is its number."""
+"""The address of what a part returns. That of an object of the snapshot is its number, and
+those of its functions are lower."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -85,6 +85,7 @@ class Snapshot:
         self.objects: list[Any] = []
         self._contents: list[Contents] = []
         self._iterators: set[int] = set()
+        self._functions: dict[Address, object] = {}
         seen: dict[int, object] = {}
         waiting: list[Any] = [*roots]
         references: Counter[int] = Counter()
@@ -100,6 +101,7 @@ class Snapshot:
         self._addresses: dict[int, Address] = {
             id(each): (number,) for number, each in enumerate(self.objects)
         }
+        self._addresses |= {id(each): address for address, each in self._functions.items()}
         self.holders: set[int] = set()
         """The numbers of the objects that have such a list. A path must `install` them anew."""
         if earlier:
@@ -122,7 +124,9 @@ class Snapshot:
                 self._iterators.add(id(thing))
             if isinstance(thing, BaseException):
                 return (*thing.args, *vars(thing).values())
-            return gc.get_referents(thing) if isinstance(thing, (*_VIEWS, slice)) else ()
+            return gc.get_referents(thing)
+        if has_identity(found.kind):
+            self._functions[-2 - len(self._functions),] = thing
         if isinstance(thing, SubsetStore) or not is_value_kind(found.kind):
             self.objects.append(thing)
             self._contents.append(found)
@@ -189,7 +193,8 @@ class Snapshot:
 
     def install(self, changes: dict[int, Description], value: Description) -> Any:
         """Give some objects a new content, and return a value that may refer to them."""
-        builder = Builder({(number,): each for number, each in enumerate(self.objects)})
+        known = {(number,): each for number, each in enumerate(self.objects)}
+        builder = Builder(self._functions | known)
         for number in sorted(changes):
             builder.refill(self.objects[number], changes[number], (number,))
         return builder.build(value, _RESULT)

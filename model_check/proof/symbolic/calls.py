@@ -7,6 +7,7 @@ no code that the prover has not seen can read a stand-in, a clock or a file.
 import operator
 import os
 import re
+import sys
 from collections import OrderedDict, deque
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -26,7 +27,7 @@ from types import (
 from typing import Any, NewType, get_origin, is_typeddict
 
 from model_check.proof.symbolic import library, methods, texts
-from model_check.proof.symbolic.classes import is_generated, is_rewritten, prepare_class
+from model_check.proof.symbolic.classes import is_rewritten, prepare_class
 from model_check.proof.symbolic.descriptions import AnyOrder, Constant, Rows
 from model_check.proof.symbolic.encodings import BYTES, Encoded
 from model_check.proof.symbolic.environment import Source
@@ -35,7 +36,7 @@ from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.heap import copy_described, is_constant
 from model_check.proof.symbolic.iteration import PRODUCER, as_generated
 from model_check.proof.symbolic.lists import sequence
-from model_check.proof.symbolic.objects import is_transparent
+from model_check.proof.symbolic.objects import is_generated, is_transparent
 from model_check.proof.symbolic.operations import (
     MISSING,
     attribute,
@@ -305,6 +306,11 @@ def _refuse(function: Any) -> RefusedCall:
     full_name = name if module in (None, "builtins") else f"{module}.{name}"
     if isinstance(function, type) and issubclass(function, list | set | int | str | deque):
         remedy = "Let the class keep such a value in an attribute, instead of inheriting from it."
+    elif getattr(sys.modules.get(module or ""), "__file__", None) in RUN.files:
+        remedy = (
+            "Let the class inherit only from plain classes, and have no `__del__`. Write each of "
+            "its properties and special methods as a plain function, without `functools.cache`."
+        )
     else:
         remedy = (
             "The proof follows only Python code outside the standard library, and the functions "

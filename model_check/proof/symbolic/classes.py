@@ -6,7 +6,6 @@ a prepared class behaves as before.
 """
 
 import dataclasses
-import re
 import sys
 from functools import cached_property, partial
 from types import FunctionType
@@ -15,23 +14,13 @@ from typing import Any
 from model_check.proof.symbolic.branches import Snapshot
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.heap import is_constant
-from model_check.proof.symbolic.objects import is_value_kind, once_per_class
+from model_check.proof.symbolic.objects import is_generated, is_value_kind, once_per_class
 from model_check.proof.symbolic.operations import identical
-
-_GENERATED = re.compile(r"<string>|<attrs generated")
 
 
 def is_rewritten(function: Any) -> bool:
     """Whether a value is a function with a second body."""
     return type(function) is FunctionType and function.__code__.co_filename in RUN.files
-
-
-def is_generated(function: Any) -> bool:
-    """Whether `dataclasses` has written a function."""
-    code = getattr(function, "__code__", None)
-    if code is None or not code.co_qualname.startswith("__create_fn__."):
-        return False
-    return _GENERATED.match(code.co_filename) is not None
 
 
 @once_per_class
@@ -42,7 +31,7 @@ def prepare_class(kind: Any) -> None:
     for base in kind.__mro__:
         own = vars(base)
         if is_rewritten(own.get("__len__")) and not hasattr(base, "__bool__"):
-            base.__bool__ = _is_filled
+            _test_by_length(base)
         for member in own.values():
             if type(member) is cached_property and is_rewritten(member.func):
                 member.func = partial(_cached_value, member.func)
@@ -92,6 +81,12 @@ def _compare_by_identity(kind: Any) -> None:
         kind.__hash__ = hashed
 
 
-def _is_filled(thing: Any) -> bool:
-    """The truth of an object that has only ``__len__``, whose result Python wants as an integer."""
-    return bool(type(thing).__len__(thing) != 0)
+def _test_by_length(kind: Any) -> None:
+    """Give a class that has only ``__len__`` a truth value. Python wants a real integer of that."""
+
+    def is_filled(thing: Any) -> Any:
+        if inherited := getattr(super(kind, thing), "__bool__", None):  # from a further base
+            return inherited()
+        return (RUN.models.length(thing) if RUN.is_on else len(thing)) != 0
+
+    kind.__bool__ = is_filled

@@ -118,7 +118,9 @@ class ConcreteValues:
             self._objects[address] = counterpart.make(*self._parts(value, address))
             return self._objects[address]
         if is_value_kind(value.kind):
-            return assembled(value.kind, value.keys, [*self._parts(value, address)])
+            parts = [*self._parts(value, address)]
+            self._objects[address] = assembled(value.kind, value.keys, parts)
+            return self._objects[address]
         thing = self._objects[address] = blank(value.kind, is_plain=True)
         fill(thing, value.kind, value.keys, [*self._parts(value, address)])
         return thing

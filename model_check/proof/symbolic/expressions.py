@@ -7,7 +7,7 @@ from typing import Any
 
 from model_check.proof.symbolic.hooks import NAME
 from model_check.proof.symbolic.operations import names_of_stand_ins
-from model_check.proof.symbolic.variables import read
+from model_check.proof.symbolic.variables import read, stored_generators
 
 _Comprehension = ast.ListComp | ast.SetComp | ast.DictComp | ast.GeneratorExp
 _COLLECTED = {ast.ListComp: "list", ast.SetComp: "set", ast.DictComp: "dict"}
@@ -65,18 +65,25 @@ def lambda_of(parameters: list[str], body: ast.expr) -> ast.expr:
 
 
 def _keeps_its_variable(node: _Comprehension) -> bool:
-    """Whether an element may be a lambda that reads a variable of its comprehension. In Python,
-    all such lambdas share that variable; here, each would have its own."""
-    inner = list(ast.walk(node))
-    keys = {each.value for each in inner if isinstance(each, ast.keyword) and each.arg == "key"}
-    targets = (part for clause in node.generators for part in ast.walk(clause.target))
-    variables = {each.id for each in targets if isinstance(each, ast.Name)}
+    """Whether an element may be a lambda or a generator that reads a variable of its comprehension.
+    In Python, all of those share that variable; here, each would have its own."""
+    inner = list(ast.walk(node))[1:]
+    calls = (each for each in inner if isinstance(each, ast.Call))
+    sorting = (each for each in calls if ast.unparse(each.func) in ("max", "min", "sorted"))
+    keys = {it.value for each in sorting for it in each.keywords if it.arg == "key"}
+    later: set[str] = set()
     for each in inner:
         if isinstance(each, ast.Lambda) and each not in keys:
             parameters = {it.arg for it in ast.walk(each.args) if isinstance(it, ast.arg)}
-            if variables & (read(each.body) - parameters):
-                return True
-    return False
+            later |= read(each.body) - parameters
+    sources = {clause.iter for clause in node.generators}
+    for each in set(stored_generators(inner)) - sources:
+        first = ast.comprehension(
+            each.generators[0].target, ast.Tuple([]), each.generators[0].ifs, 0
+        )
+        later |= read(ast.GeneratorExp(each.elt, [first, *each.generators[1:]]))
+    targets = (part for clause in node.generators for part in ast.walk(clause.target))
+    return any(isinstance(each, ast.Name) and each.id in later for each in targets)
 
 
 def _element_and_clauses(node: _Comprehension) -> tuple[ast.expr, list[ast.comprehension]]:
@@ -188,7 +195,8 @@ class ExpressionRewriter:
     def _attribute(self, node: ast.Attribute) -> ast.expr:
         value = self.visit(node.value)
         if not isinstance(node.ctx, ast.Load):
-            return ast.Attribute(hook("writable", value), node.attr, node.ctx)
+            owner = hook("with_writable_attribute", value, ast.Constant(node.attr))
+            return ast.Attribute(owner, node.attr, node.ctx)
         if node.attr == "__dict__":
             return hook("attributes", value)
         if node.attr == "__class__":
@@ -261,8 +269,8 @@ class ExpressionRewriter:
         if any(each.is_async for each in node.generators) or self._leaks_variable(node):
             return unsupported("`:=` for a variable outside a comprehension", "Use a `for` loop.")
         if _keeps_its_variable(node):
-            what = "a `lambda` that outlives the variable of its comprehension"
-            return unsupported(what, "Give it the variable as a default: `lambda x=x: ...`.")
+            what = "a `lambda` or a generator that outlives the variable of its comprehension"
+            return unsupported(what, "Use a list, or a default: `lambda x=x: ...`.")
         element, clauses = _element_and_clauses(node)
         result: ast.expr = ast.Call(load("__consumer__"), [self.visit(element)], [])
         for clause in reversed(clauses):

@@ -8,7 +8,7 @@ import logging
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from enum import Enum
-from functools import reduce
+from functools import partial, reduce
 from types import FunctionType, ModuleType
 from typing import Any
 
@@ -32,7 +32,14 @@ from model_check.proof.symbolic.domains import COLLECTIONS
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.formulas import at
 from model_check.proof.symbolic.merging import concatenated
-from model_check.proof.symbolic.objects import assembled, blank, contents, fill, is_value_kind
+from model_check.proof.symbolic.objects import (
+    assembled,
+    blank,
+    contents,
+    fill,
+    has_identity,
+    is_value_kind,
+)
 from model_check.proof.symbolic.opaques import domain_of
 from model_check.proof.symbolic.scalars import choice, decided, number
 from model_check.proof.symbolic.stand_ins import (
@@ -76,6 +83,7 @@ class Describer:
         references, and shares nothing."""
         self._known = dict(known or {})
         self._is_copy = is_copy
+        self._owners: dict[int, object] = {}
         self.mutable: list[Any] = []
         """The mutable objects that it has met."""
 
@@ -123,13 +131,27 @@ class Describer:
         if found.kind in (set, frozenset):
             keys = tuple(sorted(keys, key=repr))
         is_frozen = id(thing) in RUN.frozen and not self._is_copy
-        return Compound(found.kind, keys, self._of_all(found.values, address), is_frozen)
+        parts = self._of_all(found.values, address)
+        if has_identity(found.kind) and not self._is_copy:  # only its parts can be built before it
+            self._known.setdefault(id(thing), address)
+        return Compound(found.kind, keys, parts, is_frozen)
 
     def _met(self, thing: object, kind: Any, address: Address) -> None:
+        if not self._is_copy:
+            self._require_own_attributes(thing)
         if not is_value_kind(kind):
             self.mutable.append(thing)
             if not self._is_copy:
                 self._known.setdefault(id(thing), address)
+
+    def _require_own_attributes(self, thing: object) -> None:
+        """Refuse the ``__dict__`` of an object as a part of another. It would be built twice."""
+        kind = type(thing)
+        if kind is dict or (kind.__dictoffset__ and kind not in (FunctionType, partial)):
+            own = thing if kind is dict else object.__getattribute__(thing, "__dict__")
+            owner = self._owners.setdefault(id(own), thing)
+            if owner is not thing or (id(own) in RUN.shared and id(thing) not in RUN.shared):
+                RUN.refuse("the `__dict__` of an object that is kept", "Keep a copy of it.")
 
     def _of_all(self, values: Iterable[Any], address: Address) -> tuple[Description, ...]:
         return tuple([self.describe(it, (*address, place)) for place, it in enumerate(values)])
@@ -223,7 +245,10 @@ class Builder:
         if isinstance(value.kind, Encoding):
             return Store.classes["encoded"](value.kind, value.parts[0])
         if is_value_kind(value.kind):
-            return assembled(value.kind, value.keys, self._all(value.parts, address))
+            thing = assembled(value.kind, value.keys, self._all(value.parts, address))
+            if has_identity(value.kind):
+                self.known[address] = thing
+            return thing
         thing = self.known[address] = blank(value.kind)
         self.refill(thing, value, address)
         return thing

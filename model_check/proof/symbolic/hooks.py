@@ -34,6 +34,7 @@ from model_check.proof.symbolic.operations import (
     item,
     new_set,
     spliced,
+    with_writable_attribute,
     writable,
 )
 from model_check.proof.symbolic.orders import require_order
@@ -80,6 +81,7 @@ __all__ = [
     "spliced",
     "unpacked",
     "with_ordered_parts",
+    "with_writable_attribute",
     "writable",
 ]
 
@@ -151,7 +153,7 @@ def raised(error: Any) -> Any:
     """The exception of a ``raise`` statement."""
     error = decided(error) if is_stand_in(error) else error
     if isinstance(error, type) and issubclass(error, BaseException):
-        error = real_call(error)
+        error = real_call(callee(error))
     return accepted(error) if isinstance(error, BaseException) else error
 
 

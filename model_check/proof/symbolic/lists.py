@@ -160,14 +160,18 @@ class SymbolicList(ListStore, made_as="list"):
         )
         return items_of(other) if is_alike else None
 
-    def __add__(self, other: object) -> Any:
+    def _addend(self, other: object) -> list[Any] | None:
         items = self._other(other)
         if items is None and type(other) in (SymbolicList, list, tuple, deque):
-            raise deliberate(TypeError(f"can only concatenate {self.kind.__name__} to its like"))
+            raise deliberate(TypeError("only sequences of one class can be concatenated"))
+        return items
+
+    def __add__(self, other: object) -> Any:
+        items = self._addend(other)
         return NotImplemented if items is None else sequence(self.items + items, self.kind)
 
     def __radd__(self, other: object) -> Any:
-        items = self._other(other)
+        items = self._addend(other)
         return NotImplemented if items is None else sequence(items + self.items, self.kind)
 
     def __mul__(self, count: Any) -> Any:

@@ -48,9 +48,10 @@ _PYTHON_NAMES: dict[type, str] = {
     Mapping: "get items keys values",
     MutableMapping: "clear pop popitem setdefault update",
     **dict.fromkeys((ItemsView, KeysView, ValuesView), "__iter__"),
+    MappingView: "__len__",
     Sequence: "__iter__ count index",
     MutableSequence: "append clear extend pop remove",
-    UserDict: "__delitem__ __getitem__ __init__ __iter__ __setitem__ copy get",
+    UserDict: "__delitem__ __getitem__ __init__ __iter__ __len__ __setitem__ copy get",
     Counter: "copy most_common subtract total update",
 }
 

@@ -6,18 +6,22 @@ mutable, and are first made `blank`, so that they can be parts of themselves.
 """
 
 import contextlib
+import re
 import sys
 from collections import Counter, OrderedDict, UserDict, defaultdict, deque
-from collections.abc import Callable, Hashable, Sequence
+from collections.abc import Callable, Hashable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 from enum import Enum
-from functools import cache, partial
+from functools import cache, cached_property, partial
+from operator import attrgetter
 from types import (
     BuiltinMethodType,
     CellType,
     CodeType,
     FunctionType,
+    GenericAlias,
+    GetSetDescriptorType,
     MemberDescriptorType,
     MethodDescriptorType,
     MethodType,
@@ -32,11 +36,16 @@ from model_check.proof.symbolic.stand_ins import ListStore, Store
 
 _BUILT_IN_BASES = frozenset(
     {object, tuple, SimpleNamespace, UserDict, dict, Counter, OrderedDict}
-    | {contextlib.AbstractContextManager, contextlib.ContextDecorator, contextlib.nullcontext}
+    | {contextlib.AbstractContextManager, contextlib.AbstractAsyncContextManager}
+    | {contextlib.ContextDecorator, contextlib.nullcontext}
     | {contextlib._GeneratorContextManager, contextlib._GeneratorContextManagerBase}
 )
 _BASE_MODULES = ("abc", "typing", "collections.abc")
 """The modules whose classes add no state, and only call the methods of their subclass."""
+_WRITING_METHODS = ("collections", "contextlib", "dataclasses", "functools", "reprlib", "typing")
+"""The modules whose decorators give a class methods, which only call those that it has."""
+_GENERATED = re.compile(r"<string>|<attrs generated")
+_HARMLESS = (WrapperDescriptorType, GetSetDescriptorType, MemberDescriptorType, attrgetter)
 _METHODS_IN_C = (MethodDescriptorType, WrapperDescriptorType)
 _IMMUTABLE = 1 << 8
 """The flag of a class whose attributes cannot be set."""
@@ -108,7 +117,45 @@ def _is_plain_base(kind: type) -> bool:
     # A package may give its own name to a class that is written in C.
     methods = (each for each in vars(kind).values() if type(each) in _METHODS_IN_C)
     is_in_c = any(each.__objclass__ is kind for each in methods) or kind.__flags__ & _IMMUTABLE
-    return is_known and not is_in_c and "__del__" not in vars(kind)
+    is_followed = file not in RUN.files or all(map(_is_followed, _called_by_python(kind)))
+    return is_known and is_followed and not is_in_c and "__del__" not in vars(kind)
+
+
+def _called_by_python(kind: type) -> Iterator[object]:
+    """The functions of a class that Python calls itself, with no rewritten call in between."""
+    for name, member in vars(kind).items():
+        if isinstance(member, property):
+            yield from (member.fget, member.fset, member.fdel)
+        elif isinstance(member, cached_property):
+            yield member.func
+        elif name.startswith("__") and name.endswith("__"):
+            is_wrapped = isinstance(member, staticmethod | classmethod)
+            yield member.__func__ if is_wrapped else member
+
+
+def _is_followed(function: Any) -> bool:
+    """Whether a call can neither read nor keep anything that the symbolic run does not see."""
+    if type(function) is partial:  # `classes` wraps a cached property so
+        return all(map(_is_followed, (function.func, *function.args)))
+    if type(function) is not FunctionType:
+        is_of_object = any(function is each for each in vars(object).values())
+        is_harmless = type(function) in _HARMLESS or is_of_object
+        is_method = callable(function) or hasattr(function, "__get__")
+        return is_harmless or function is GenericAlias or not is_method
+    code, home = function.__code__, function.__globals__.get("__name__", "")
+    if code.co_filename in RUN.files or home.startswith((_OWN_PACKAGE, "namedtuple_")):
+        return True
+    if "__wrapped__" in vars(function):
+        return home in _WRITING_METHODS and _is_followed(vars(function)["__wrapped__"])
+    return home in _WRITING_METHODS or is_generated(function)
+
+
+def is_generated(function: Any) -> bool:
+    """Whether `dataclasses` has written a function."""
+    code = getattr(function, "__code__", None)
+    if code is None or not code.co_qualname.startswith("__create_fn__."):
+        return False
+    return _GENERATED.match(code.co_filename) is not None
 
 
 @once_per_class
@@ -120,6 +167,11 @@ def is_value_kind(kind: Any) -> bool:
         return True
     options = vars(kind).get("__dataclass_params__")
     return bool(options and options.frozen and options.eq)
+
+
+def has_identity(kind: Any) -> bool:
+    """Whether the objects of a kind never change, and yet ``==`` tells two alike ones apart."""
+    return kind is partial or type(kind) is Closure
 
 
 @once_per_class
@@ -190,12 +242,18 @@ def _of_built_in_method(method: Any) -> Contents | None:
     return Contents(BuiltinMethodType, (method.__name__,), (method.__self__,)) if is_bound else None
 
 
+def _of_method(method: MethodType) -> Contents:
+    if issubclass(type(method.__self__), ListStore):  # as a real list has it
+        return Contents(BuiltinMethodType, (method.__name__,), (method.__self__,))
+    return Contents(MethodType, (), (method.__func__, method.__self__))
+
+
 _CALLABLES: dict[type, Callable[[Any], Contents | None]] = {
     CellType: _of_cell,
     FunctionType: _of_function,
     BuiltinMethodType: _of_built_in_method,
-    MethodType: lambda it: Contents(MethodType, (), (it.__func__, it.__self__)),
-    partial: lambda it: Contents(partial, (), (it.func, it.args, dict(it.keywords))),
+    MethodType: _of_method,
+    partial: lambda it: Contents(partial, (), (it.func, it.args, it.keywords)),
 }
 
 

@@ -8,8 +8,8 @@ import sys
 from collections import defaultdict, deque
 from collections.abc import Mapping, Set
 from datetime import datetime
-from functools import cache
-from types import FunctionType
+from functools import cache, partial
+from types import FunctionType, MethodType
 from typing import Any, NoReturn
 
 from model_check.proof.interpreter.terms import disjunction
@@ -26,18 +26,22 @@ from model_check.proof.symbolic.iteration import (
     require_restorable,
 )
 from model_check.proof.symbolic.lists import SymbolicList
-from model_check.proof.symbolic.objects import contents, is_transparent, is_value_kind
+from model_check.proof.symbolic.objects import Model, contents, is_transparent, is_value_kind
 from model_check.proof.symbolic.operands import identity, narrowed
 from model_check.proof.symbolic.orders import require_order
 from model_check.proof.symbolic.sameness import may_be_same
 from model_check.proof.symbolic.scalars import Choice, Number, decided, index_term
-from model_check.proof.symbolic.stand_ins import StandIn, Unknown, remembered
+from model_check.proof.symbolic.stand_ins import StandIn, Store, Unknown, remembered
 from model_check.proof.symbolic.subsets import SymbolicSubset, real, undecided
 from model_check.proof.symbolic.unknown_containers import UnknownContainer, View
 from model_check.proof.symbolic.unknown_methods import contains, element
 from model_check.proof.symbolic.unordered_lists import UnorderedList
 
 MISSING = object()
+_OF_THE_INTERPRETER = frozenset(
+    {"__closure__", "__code__", "__globals__", "__func__", "gi_frame", "tb_frame", "loggerDict"}
+)
+"""The attributes that lead to rewritten code, or to state that no description has."""
 _CACHED_INTEGERS = range(-5, 257)
 """Equal integers in this range are the same object. Of others, Python promises nothing."""
 
@@ -118,7 +122,10 @@ def _may_be_one(first: Any, second: Any) -> bool:
     is_frozen = id(first) in RUN.frozen or id(second) in RUN.frozen
     if UnknownContainer in (type(first), type(second)):
         return (is_frozen or first.__class__ in (tuple, frozenset)) and RUN.guess()
-    if found is None or callable(first) or not (is_frozen or is_value_kind(found.kind)):
+    if type(first) is MethodType and first == second:
+        RUN.refuse("`is` on two methods", "Compare them with `==`.")
+    is_function = type(first) in (FunctionType, MethodType, partial)
+    if found is None or is_function or not (is_frozen or is_value_kind(found.kind)):
         return False
     one, other = copy_described(first), copy_described(second)
     return RUN.decide(may_be_same(one, other)) and RUN.guess()
@@ -127,6 +134,10 @@ def _may_be_one(first: Any, second: Any) -> bool:
 def attribute(thing: Any, name: str) -> Any:
     """An attribute that is read. A stand-in does not show its own, such as `Number.term`."""
     kind = type(thing)
+    if name in _OF_THE_INTERPRETER:
+        RUN.refuse(
+            f"the attribute `{name}`", "Pass the value as an argument, or keep it in `self`."
+        )
     if not issubclass(kind, StandIn) or name.startswith("__"):
         return real_call(getattr, thing, name)
     is_modelled = kind is SymbolicList and hasattr(thing.kind, name)
@@ -140,7 +151,8 @@ def names_of_stand_ins() -> frozenset[str]:
         *(Choice, Encoded, Number, SymbolicList, SymbolicRange, SymbolicSubset),
         *(Unknown, UnknownContainer, UnorderedList, View),
     )
-    return frozenset(name for kind in kinds for name in dir(kind) if not name.startswith("__"))
+    own = (name for kind in kinds for name in dir(kind) if not name.startswith("__"))
+    return _OF_THE_INTERPRETER.union(own)
 
 
 def is_known_key(value: object) -> bool:
@@ -231,6 +243,14 @@ def writable(thing: Any) -> Any:
     return RUN.require_writable(thing)
 
 
+def with_writable_attribute(thing: Any, name: str) -> Any:
+    """An object whose attribute is about to be assigned or deleted."""
+    is_public = issubclass(type(thing), Model) and not (name[0] == "_" or is_being_made(thing))
+    if is_public or issubclass(type(thing), Store) or name in ("__dict__", "default_factory"):
+        RUN.refuse(f"a change of this attribute `{name}`", "Change only objects of your own.")
+    return writable(thing)
+
+
 def in_place(name: str, target: Any, value: Any) -> Any:
     """An augmented assignment, such as ``+=`` for ``iadd``."""
     if not is_stand_in(target) and isinstance(target, (*CONTAINERS, bytearray)):
@@ -243,9 +263,16 @@ def in_place(name: str, target: Any, value: Any) -> Any:
             require_order(value if not isinstance(value, dict) or name != "ior" else None)
         if name == "iadd" and isinstance(target, list | deque) and type(value) is SymbolicList:
             value = [*value]  # or Python would ask its ``__radd__`` for a new list
+    elif not is_stand_in(target) and _is_of_library(getattr(type(target), f"__{name}__", None)):
+        writable(target)
     if name == "imod" and type(target) is str:
         return RUN.models.remainder(target, value)
     return real_call(getattr(operator, name), target, value)
+
+
+def _is_of_library(method: object) -> bool:
+    file = getattr(getattr(method, "__code__", None), "co_filename", None)
+    return method is not None and file not in RUN.files
 
 
 def spliced(iterable: Any) -> list[Any]:
@@ -271,7 +298,10 @@ def attributes(thing: Any) -> Any:
     """`vars`, and the attribute ``__dict__``. The dict is protected as its owner is."""
     if is_stand_in(thing):
         thing.refuse()
-    found = vars(thing)
+    kind = type(thing)
+    if id(thing) not in RUN.shared and (issubclass(kind, Model) or not is_transparent(kind)):
+        RUN.refuse(f"the `__dict__` of a {kind.__qualname__}", "Use an object of your own.")
+    found = real_call(vars, thing)
     if id(thing) in RUN.shared:
         RUN.shared[id(found)] = found
     elif id(thing) in RUN.frozen or (is_value_kind(type(thing)) and not is_being_made(thing)):

@@ -14,7 +14,7 @@ from model_check.proof.symbolic.classes import is_rewritten
 from model_check.proof.symbolic.descriptions import AnyOrder
 from model_check.proof.symbolic.encodings import convert_text
 from model_check.proof.symbolic.errors import real_call
-from model_check.proof.symbolic.execution import RUN, Interruption
+from model_check.proof.symbolic.execution import RUN, Interruption, note_traceback
 from model_check.proof.symbolic.iteration import SymbolicRange, opened
 from model_check.proof.symbolic.lists import SymbolicList
 from model_check.proof.symbolic.operations import is_stand_in, item
@@ -258,5 +258,6 @@ def is_caught(error: BaseException, kinds: Any) -> bool:
     is_taken = isinstance(error, kinds)
     # Python names a variable without a value otherwise in the function for the body of a loop.
     if isinstance(error, NameError) and (is_taken or issubclass(UnboundLocalError, kinds)):
-        RUN.refuse(f"a handler for a {type(error).__name__}", "Give the variable a value first.")
+        what = f"a {type(error).__name__} that is caught"
+        RUN.refuse(what, "Give the variable a value first.", note_traceback(error)[-1])
     return is_taken

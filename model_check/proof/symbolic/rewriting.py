@@ -134,6 +134,10 @@ class _FunctionRewriter:
         if isinstance(node, ast.AsyncFunctionDef):
             remedy = "Let the adapter call plain functions. `conform` checks a Raft on asyncio."
             return [ast.Expr(unsupported("a coroutine", remedy))]
+        if (guard := _guard_of_a_yield(node)) and not _is_context_manager(node):
+            what = "a generator that yields within `try` or `with`"  # closing it would run code
+            refusal = ast.Expr(unsupported(what, "Let it return a list."))
+            return [_located(refusal, guard.body[0])]
         context = _Context(frozenset(captured(node.body) | self._nonlocals))
         body = self._block(node.body, context)
         head: list[ast.stmt] = []
@@ -374,18 +378,25 @@ class _FunctionRewriter:
 
 def _can_emit(node: _Function) -> bool:
     """Whether a function is a generator that may as well call the body of the loop over it. It must
-    not receive values, return one, or be able to catch the exceptions of that body."""
+    not receive values, or return one."""
     nodes = list(in_scope(node.body))
     yields = [each for each in nodes if isinstance(each, _YIELDS)]
     statements = {each.value for each in nodes if isinstance(each, ast.Expr)}
-    guarded = in_scope(each for each in nodes if isinstance(each, ast.Try | ast.With))
     return (
         bool(yields)
         and statements.issuperset(yields)
-        and not any(isinstance(each, _YIELDS) for each in guarded)
         and not any(isinstance(each, ast.Return) and each.value for each in nodes)
-        and not any("contextmanager" in ast.unparse(each) for each in node.decorator_list)
+        and not _is_context_manager(node)
     )
+
+
+def _guard_of_a_yield(node: _Function) -> ast.Try | ast.With | None:
+    guards = (each for each in in_scope(node.body) if isinstance(each, ast.Try | ast.With))
+    return next((it for it in guards if {*map(type, in_scope([it]))} & {*_YIELDS}), None)
+
+
+def _is_context_manager(node: _Function) -> bool:
+    return any("contextmanager" in ast.unparse(each) for each in node.decorator_list)
 
 
 def _located(new: ast.stmt, source: ast.stmt) -> ast.stmt:

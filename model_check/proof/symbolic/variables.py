@@ -9,6 +9,10 @@ from collections.abc import Iterable, Iterator
 
 _COMPREHENSIONS = (ast.ListComp, ast.SetComp, ast.DictComp, ast.GeneratorExp)
 _SCOPES = (ast.FunctionDef, ast.AsyncFunctionDef, ast.Lambda, ast.ClassDef)
+_CONSUMERS = frozenset(
+    {"all", "any", "dict", "frozenset", "join", "list", "max", "min", "next", "set", "sorted"}
+    | {"sum", "tuple"}
+)
 _JUMPS = (ast.Return, ast.Raise, ast.Break, ast.Continue)
 
 
@@ -71,9 +75,22 @@ def captured(block: list[ast.stmt]) -> set[str]:
     at any time."""
     nodes = list(in_scope(block))
     functions = [each for each in nodes if isinstance(each, _SCOPES)]
-    stored = [each.value for each in nodes if isinstance(each, ast.Assign | ast.AnnAssign)]
-    generators = [each for each in stored if isinstance(each, ast.GeneratorExp)]
+    generators = [*stored_generators(nodes)]
     return set().union(*map(read, functions), *map(read, generators))
+
+
+def stored_generators(nodes: list[ast.AST]) -> Iterator[ast.GeneratorExp]:
+    """The generator expressions among some nodes that may not be consumed where they stand."""
+    consumed: set[ast.AST] = set()
+    for node in nodes:
+        match node:
+            case ast.Call(func=ast.Name(id=name) | ast.Attribute(attr="join" as name)):
+                consumed.update(node.args[:1] if name in _CONSUMERS else ())
+            case ast.For(iter=source) | ast.Starred(value=source):
+                consumed.add(source)
+            case _:
+                pass
+    return (each for each in nodes if type(each) is ast.GeneratorExp and each not in consumed)
 
 
 def read_first(block: list[ast.stmt], known: set[str]) -> set[str]:

@@ -14,6 +14,7 @@ import copy
 import inspect
 import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from functools import cache
 from itertools import product
 from random import Random
 from typing import Any
@@ -44,8 +45,7 @@ class Comparison:
         self._inputs = [inputs[name] for name in inspect.signature(function).parameters]
         self._domain = conjunction(each.domain for each in self._inputs)
         RUN.share([vars(sys.modules[function.__module__]), sys.modules])
-        self._solver = Solver()
-        RUN.prover = Prover()
+        self._solver, RUN.prover = _common_solvers() if known else (Solver(), Prover())
         self.paths = RUN.paths(self._domain, self._symbolic_outcome)
 
     @property
@@ -112,6 +112,12 @@ class Comparison:
         if len(closed) == len(conditions) and not wanted:
             return inputs
         return self._solver.example(self._domain, [*conditions, *_equations(given)])
+
+
+@cache
+def _common_solvers() -> tuple[Solver, Prover]:
+    """Making a solver takes longer than a whole run on known values."""
+    return Solver(), Prover()
 
 
 def _has_own_unknown(formula: Sym) -> bool:

@@ -10,7 +10,7 @@ from functools import cache
 from types import CodeType, FunctionType
 from typing import Any
 
-from model_check.proof.symbolic import library
+from model_check.proof.symbolic import library, methods
 from model_check.proof.symbolic.calls import callee
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.importing import rewrite_imports
@@ -19,7 +19,7 @@ from model_check.proof.symbolic.lists import SymbolicList
 from model_check.proof.symbolic.operations import is_stand_in
 from model_check.proof.symbolic.subsets import SymbolicSubset
 
-_TOOL = 2
+_TOOL = 3
 _used: set[str] = set()
 
 
@@ -31,7 +31,7 @@ def _name(function: Any) -> str:
 
 @cache
 def _functions() -> dict[Any, str]:
-    return {each: _name(each) for each in (*library.models(), *library.TRANSPARENT)}
+    return {each: _name(each) for each in (*library.models(), *library.TRANSPARENT, *methods.IN_C)}
 
 
 @cache
@@ -66,10 +66,17 @@ def all_names() -> set[str]:
 def _on_start(code: CodeType, _: int) -> None:
     if code in _methods():
         _used.add(_methods()[code])
-    elif (frame := sys._getframe(1)).f_back.f_code.co_filename not in RUN.own_files:
-        function = frame.f_locals["function"]
-        if not is_stand_in(function) and type(function).__hash__ and function in _functions():
-            _used.add(_functions()[function])
+        return
+    frame = sys._getframe(1)
+    function = frame.f_locals["function"]
+    is_of_model = frame.f_back.f_code.co_filename in RUN.own_files and not _is_inherited(function)
+    if not (is_of_model or is_stand_in(function)) and type(function).__hash__:
+        _used.add(_functions().get(function, ""))
+
+
+def _is_inherited(function: Any) -> bool:
+    """Whether it is a method that only a loop's model calls, such as ``__iter__``."""
+    return type(function) is FunctionType and function in methods.IN_PYTHON
 
 
 def rewrite_and_record() -> None:
@@ -78,7 +85,7 @@ def rewrite_and_record() -> None:
     monitoring = sys.monitoring
     monitoring.use_tool_id(_TOOL, __name__)
     monitoring.register_callback(_TOOL, monitoring.events.PY_START, _on_start)
-    for code in (*_methods(), callee.__code__):
+    for code in (*_methods(), callee.__code__, methods.on_container.__code__):
         monitoring.set_local_events(_TOOL, code, monitoring.events.PY_START)
 
 

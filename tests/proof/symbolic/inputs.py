@@ -28,7 +28,7 @@ from model_check.proof.symbolic.descriptions import (
 from model_check.proof.symbolic.domains import domain_of_constant
 from model_check.proof.symbolic.formulas import POSITION, always, at, unknown, within
 from model_check.proof.symbolic.heap import copy_described
-from model_check.proof.symbolic.objects import contents
+from model_check.proof.symbolic.objects import contents, indexed_dict
 from model_check.proof.symbolic.opaques import opaque, opaque_of, widened
 from tests.proof.symbolic.programs.records import Draft, Record, Role
 
@@ -73,6 +73,15 @@ def _records(name: str, kind: type) -> Input:
     return Input(Compound(list, (), (rows,)), samples, domain, is_small=length <= 8)
 
 
+def _indexed() -> Input:
+    """A log in a dict, from the index 1."""
+    log = _records("indexed", Record)
+    parts = Constant(1), log.description, Constant(0), Constant(0)
+    description = Compound(indexed_dict(), ("first", "rows", "gap", "gap_end"), parts)
+    samples = [dict(enumerate(each, 1)) for each in log.samples]
+    return log._replace(description=description, samples=samples)
+
+
 def _subset(name: str, kind: type) -> Input:
     has = tuple(unknown(f"{name} has {each}", is_bool=True)() for each in SERVERS)
     members = [
@@ -105,6 +114,7 @@ INPUTS = {
     "role": _one_of("role", *Role),
     "log": _records("log", Record),
     "drafts": _records("drafts", Draft),
+    "indexed": _indexed(),
     "votes": _subset("votes", set),
     "voters": _subset("voters", list),
     "acks": _subset("acks", dict),
@@ -132,6 +142,8 @@ def bindings(description: Description, value: Any) -> Iterator[tuple[Sym, int]]:
             yield from zip(has, (key in value for key in keys), strict=True)
             for key, part in zip(keys, parts, strict=False):
                 yield from bindings(part, value[key]) if key in value else ()
+        case Compound(kind, parts=(_, rows, *_)) if kind is indexed_dict():
+            yield from bindings(rows, [*value.values()])
         case Compound(parts=(Rows(length, (form,)),)) if isinstance(value, list | tuple):
             yield length, len(value)
             for position, element in enumerate(value):

@@ -24,15 +24,18 @@ _UNKNOWN |= unknown_values(Record, Draft)
 
 
 @cache
-def tested(case: Callable[..., object], examples: int, *, is_seeded: bool) -> frozenset[str]:
+def tested(
+    case: Callable[..., object], examples: int, *, is_seeded: bool, is_followed: bool
+) -> frozenset[str]:
     """The names of the models that a function has exercised, in the examples without a refusal.
+    One that ``is_followed`` has only unknown inputs, and is also compared on the fixed samples.
 
     Raises:
-        AssertionError: if it differs from plain Python, or is refused in every example.
+        AssertionError: if it differs from plain Python, or has a refusal in every example.
     """
     names: set[str] = set()
     for function in _functions_of(case):
-        names |= _tested(function, examples, is_seeded)
+        names |= _tested(function, examples, is_seeded, is_followed)
     return frozenset(names)
 
 
@@ -43,7 +46,9 @@ def _functions_of(case: Callable[..., object]) -> list[Callable[..., object]]:
     return functions or [case]
 
 
-def _tested(function: Callable[..., object], examples: int, is_seeded: bool) -> set[str]:
+def _tested(
+    function: Callable[..., object], examples: int, is_seeded: bool, is_followed: bool
+) -> set[str]:
     parameters = inspect.signature(function).parameters
     comparisons: dict[str, Comparison] = {}
     names: set[str] = set()
@@ -69,5 +74,8 @@ def _tested(function: Callable[..., object], examples: int, is_seeded: bool) -> 
 
     agrees()
     refusals = [each.refusals for each in comparisons.values()]
-    assert not all(refusals), f"{function} is always refused: {refusals[-1][0].what}"
+    assert not all(refusals), f"{function} is refused: {refusals[-1][0].what}"
+    if is_followed:
+        differences = list(comparisons[repr({})].differences())
+        assert not differences, differences[0]
     return names

@@ -25,7 +25,8 @@ def _comparison(module: str, name: str) -> differential.Comparison:
 
 def tested(module: str, name: str, examples: int, is_seeded: bool) -> frozenset[str]:
     """`properties.tested`."""
-    return properties.tested(_function(module, name), examples, is_seeded=is_seeded)
+    function, is_followed = _function(module, name), module in programs.FOLLOWED
+    return properties.tested(function, examples, is_seeded=is_seeded, is_followed=is_followed)
 
 
 def names_of_models() -> set[str]:
@@ -40,9 +41,9 @@ def compared(module: str, name: str) -> tuple[list[str], list[str]]:
     return refusals, list(comparison.differences())
 
 
-def refused_places(name: str) -> list[Place | None]:
-    """The lines at which a function of `programs.refused` is refused."""
-    return [each.place for each in _comparison("refused", name).refusals]
+def refused_places(module: str, name: str) -> list[Place | None]:
+    """The lines at which a function of `programs.REFUSED` is refused."""
+    return [each.place for each in _comparison(module, name).refusals]
 
 
 def compared_with_fault(name: str, fault: str) -> list[str]:

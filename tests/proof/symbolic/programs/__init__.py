@@ -2,7 +2,7 @@
 
 Each public function of a module here is one test case. The names of its parameters choose its
 inputs, from those in `inputs`. The engine must follow the functions of `FOLLOWED`, and refuse those
-of `refused`.
+of `REFUSED`.
 
 The functions of `DRAWN` test the models of Python's library. They may also have the parameters of
 `drawn.KNOWN`, and be marked with `drawn.for_each`. They may be refused for some values, but not for
@@ -13,6 +13,7 @@ fails for each model that none of them uses.
 import sys
 
 FOLLOWED = ("scalars", "lists", "loops", "objects", "texts", "subsets")
-DRAWN = ()
+REFUSED = ("refused", "hidden_state")
+DRAWN = ("of_sequences", "of_mappings", "of_iterators", "of_functions", "of_objects")
 if sys.version_info >= (3, 15):
     FOLLOWED += ("newest",)

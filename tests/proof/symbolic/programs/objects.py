@@ -262,3 +262,45 @@ def objects_of_the_library(a: int, log: Log) -> object:
     waiting.put(a)
     numbered = list(zip(itertools.count(a), log))
     return waiting.get_nowait(), waiting.empty(), numbered, waiting
+
+
+def function_keeps_its_identity(a: int, b: int) -> object:
+    server: Any = Server(0)
+    server.handler = handler = lambda: a
+    for term in (a, b, a + b):
+        if term > 1:
+            server.term += 1
+    return server.handler is handler, server.handler in [handler]
+
+
+def object_behind_super(log: Log) -> object:
+    leader = Leader(0)
+    base = super(Leader, leader)
+    for _ in log:
+        base.advance(1)
+    return leader
+
+
+class _Counted:
+    def __len__(self) -> int:
+        return 0
+
+
+class _True:
+    def __bool__(self) -> bool:
+        return True
+
+
+class _CountedAndTrue(_Counted, _True):
+    pass
+
+
+def truth_of_a_further_base() -> object:
+    return bool(_Counted()), "yes" if _CountedAndTrue() else [][0]
+
+
+def generators_share_the_variable_of_a_loop(a: int) -> object:
+    generators = []
+    for term in (a, a + 1):
+        generators.append(term + each for each in (0, 1))  # noqa: PERF401
+    return [list(each) for each in generators]

@@ -1,5 +1,6 @@
-"""The elements of the lists of unknown length."""
+"""The elements of the lists of unknown length, and a helper for all cases."""
 
+from collections.abc import Callable
 from dataclasses import dataclass
 from enum import Enum
 
@@ -31,3 +32,11 @@ class Role(Enum):
 
 
 Log = list[Record]
+
+
+def attempt(function: Callable[..., object], *arguments: object) -> object:
+    """The result of a call, or the class of its exception."""
+    try:
+        return function(*arguments)
+    except Exception as error:
+        return type(error)
