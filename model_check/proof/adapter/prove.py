@@ -26,6 +26,7 @@ from model_check.proof.adapter.views import KIND_NUMBERS, ROLE_NAMES
 from model_check.proof.adapter.words import in_words
 from model_check.proof.symbolic.execution import RUN, Path, Refused
 from model_check.proof.symbolic.prover import Prover
+from model_check.proof.symbolic.shared_state import SharedState
 
 
 def prove_sizes(
@@ -61,6 +62,7 @@ def _proved(subject: Subject, result: SizeProof, after_survey: Callable[[], None
     failing = [path for paths in starts.values() for path in paths if path.error]
     if failing and not any(isinstance(each.error, Refused) for each in failing):
         return _with_error(result, failing[0])
+    shared = SharedState()
     try:
         induction = surveyed(subject, starts)
         after_survey()
@@ -83,10 +85,10 @@ def _proved(subject: Subject, result: SizeProof, after_survey: Callable[[], None
         paths=len(induction.transitions),
         goals=failures.goals,
     )
-    return _compared(induction, result)
+    return _compared(induction, result, shared)
 
 
-def _compared(induction: Induction, result: SizeProof) -> SizeProof:
+def _compared(induction: Induction, result: SizeProof, shared: SharedState) -> SizeProof:
     """The result, after the comparison of the proof with plain Python."""
     paths = ProvedPaths(induction)
     runs = RealRuns(paths)
@@ -97,6 +99,7 @@ def _compared(induction: Induction, result: SizeProof) -> SizeProof:
             return result
         runs.run()
         replayer.replay_all()
+        shared.require_unchanged()
     except Refused as refused:
         difference = replace(refusal_of(refused), is_of_code=False)
         return replace(result, refusals=(difference, *result.refusals))

@@ -175,8 +175,7 @@ def _has_attribute(thing: Any, name: Any) -> bool:
 
 
 def _changing(function: Callable[..., Any], thing: Any, name: Any, *value: Any) -> None:
-    if is_value_kind(type(thing)) and not operations.is_being_made(thing):
-        RUN.refuse("a change of a frozen object", "Make a changed copy with `dataclasses.replace`.")
+    operations.require_changeable(thing)
     name = decided(name)
     real_call(function, operations.with_writable_attribute(thing, name), name, *value)
 

@@ -201,7 +201,8 @@ class ExpressionRewriter:
             return hook("attributes", value)
         if node.attr == "__class__":
             return ast.Call(hook("callee", hook_value("class_of")), [value], [])
-        if node.attr in names_of_stand_ins():
+        is_special = node.attr.startswith("__") and node.attr.endswith("__")
+        if is_special or node.attr in names_of_stand_ins():
             return hook("attribute", value, ast.Constant(node.attr))
         return ast.Attribute(value, node.attr, node.ctx)
 

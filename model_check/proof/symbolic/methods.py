@@ -3,7 +3,7 @@
 These run as they are, since they only hash and compare what they get, or pass it on to operators.
 """
 
-from collections import Counter, OrderedDict, UserDict, defaultdict, deque
+from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import (
     Callable,
     ItemsView,
@@ -21,7 +21,13 @@ from typing import Any
 from model_check.proof.symbolic.errors import deliberate, real_call
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.iteration import Generated, as_generated, require_restorable
-from model_check.proof.symbolic.operations import MISSING, is_known_key, key_among, wrapped
+from model_check.proof.symbolic.operations import (
+    MISSING,
+    is_known_key,
+    key_among,
+    require_changeable,
+    wrapped,
+)
 from model_check.proof.symbolic.orders import require_order
 from model_check.proof.symbolic.stand_ins import MUTATING_METHODS
 from model_check.proof.symbolic.subsets import real
@@ -51,7 +57,6 @@ _PYTHON_NAMES: dict[type, str] = {
     MappingView: "__len__",
     Sequence: "__iter__ count index",
     MutableSequence: "append clear extend pop remove",
-    UserDict: "__delitem__ __getitem__ __init__ __iter__ __len__ __setitem__ copy get",
     Counter: "copy most_common subtract total update",
 }
 
@@ -106,7 +111,6 @@ def on_container(function: Any, owner: Any, /, *arguments: Any, **keywords: Any)
 def _require_order(name: str, owner: Any, arguments: list[Any]) -> None:
     """Refuse a method whose result may show the order of a set."""
     own = getattr(owner, "_mapping", owner) if issubclass(type(owner), MappingView) else owner
-    own = own.data if issubclass(type(own), UserDict) and name != "__init__" else own
     is_set = issubclass(type(own), set | frozenset)
     if name in _BY_ORDER or (is_set and name == "pop"):
         require_order(own)
@@ -133,6 +137,8 @@ def _lazy_model(name: str, owner: Any, given: list[Any]) -> Callable[..., None] 
 
 def natively(function: Any, /, *arguments: Any, **keywords: Any) -> Any:
     """Call a function in Python that only passes values on, such as one of `IN_PYTHON`."""
+    if function.__name__ == "__init__" and arguments:
+        require_changeable(arguments[0])
     if function.__name__ in MUTATING_METHODS and arguments:
         RUN.require_writable(arguments[0])
     given = [as_generated(each) for each in arguments]

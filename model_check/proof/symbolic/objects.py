@@ -8,7 +8,7 @@ mutable, and are first made `blank`, so that they can be parts of themselves.
 import contextlib
 import re
 import sys
-from collections import Counter, OrderedDict, UserDict, defaultdict, deque
+from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
@@ -28,19 +28,19 @@ from types import (
     SimpleNamespace,
     WrapperDescriptorType,
 )
-from typing import Any, ClassVar, NamedTuple
+from typing import Any, ClassVar, Generic, NamedTuple, Protocol
 
 from model_check.proof.symbolic.descriptions import AnyOrder, Rows
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.stand_ins import ListStore, Store
 
 _BUILT_IN_BASES = frozenset(
-    {object, tuple, SimpleNamespace, UserDict, dict, Counter, OrderedDict}
+    {object, Generic, Protocol, tuple, SimpleNamespace, dict, Counter, OrderedDict}
     | {contextlib.AbstractContextManager, contextlib.AbstractAsyncContextManager}
     | {contextlib.ContextDecorator, contextlib.nullcontext}
     | {contextlib._GeneratorContextManager, contextlib._GeneratorContextManagerBase}
 )
-_BASE_MODULES = ("abc", "typing", "collections.abc")
+_BASE_MODULES = ("abc", "collections.abc")
 """The modules whose classes add no state, and only call the methods of their subclass."""
 _WRITING_METHODS = ("collections", "contextlib", "dataclasses", "functools", "reprlib", "typing")
 """The modules whose decorators give a class methods, which only call those that it has."""

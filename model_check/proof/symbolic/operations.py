@@ -42,6 +42,7 @@ _OF_THE_INTERPRETER = frozenset(
     {"__closure__", "__code__", "__globals__", "__func__", "gi_frame", "tb_frame", "loggerDict"}
 )
 """The attributes that lead to rewritten code, or to state that no description has."""
+_CONSTRUCTORS = ("__init__", "__post_init__")
 _CACHED_INTEGERS = range(-5, 257)
 """Equal integers in this range are the same object. Of others, Python promises nothing."""
 
@@ -138,10 +139,22 @@ def attribute(thing: Any, name: str) -> Any:
         RUN.refuse(
             f"the attribute `{name}`", "Pass the value as an argument, or keep it in `self`."
         )
+    if name.startswith("__"):
+        _require_like_the_real(thing, name)
     if not issubclass(kind, StandIn) or name.startswith("__"):
         return real_call(getattr, thing, name)
     is_modelled = kind is SymbolicList and hasattr(thing.kind, name)
     return getattr(thing, name) if is_modelled else thing.__getattr__(name)
+
+
+def _require_like_the_real(thing: Any, name: str) -> None:
+    """Refuse a special attribute that would show a stand-in, or run a constructor again."""
+    if name in _CONSTRUCTORS:
+        require_changeable(thing)
+    if is_stand_in(thing) and name not in ("__class__", "__name__", "__qualname__"):
+        is_method = callable(getattr(type(thing), name, None))
+        if not (is_method and hasattr(thing.__class__, name)) or name in _CONSTRUCTORS:
+            thing.refuse()
 
 
 @cache
@@ -311,11 +324,19 @@ def attributes(thing: Any) -> Any:
     return found
 
 
+def require_changeable(thing: object) -> None:
+    """Refuse a change of a value object after its constructor. Its aliases are not followed."""
+    if is_value_kind(type(thing)) and not is_being_made(thing):
+        RUN.refuse("a change of a frozen object", "Make a changed copy with `dataclasses.replace`.")
+
+
 def is_being_made(thing: object) -> bool:
     """Whether the innermost function of the user's is a constructor of this object."""
     frame: Any = sys._getframe(1)
     while frame and frame.f_code.co_filename not in RUN.files:
         frame = frame.f_back
-    if frame is None or frame.f_code.co_name not in ("__init__", "__post_init__", "__new__"):
+    if frame is None or frame.f_code.co_name not in (*_CONSTRUCTORS, "__new__"):
         return False
-    return any(each is thing for each in frame.f_locals.values())
+    code = frame.f_code
+    names = frame.f_locals if code.co_name == "__new__" else code.co_varnames[:1]
+    return any(frame.f_locals.get(each) is thing for each in names)

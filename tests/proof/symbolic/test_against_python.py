@@ -78,3 +78,19 @@ def test_the_globals_of_a_module_that_a_step_imports_lazily_cannot_be_changed(in
 def test_the_comparison_notices_a_fault_in_the_paths(in_worker, fault, name, expected):
     differences = in_worker(worker.compared_with_fault, name, fault)
     assert any(each.startswith(expected) for each in differences)
+
+
+@pytest.mark.parametrize(
+    ("name", "changed"),
+    [
+        ("behind_a_proxy", "TERMS"),
+        ("class_attribute", "Server"),
+        ("default_argument", "default_arg"),
+    ],
+)
+def test_a_plain_run_that_changes_a_module_is_noticed(in_worker, name, changed):
+    assert changed in in_worker(worker.change_of_shared_state, name)
+
+
+def test_the_caches_of_constants_are_no_change_of_a_module(in_worker):
+    assert in_worker(worker.change_of_shared_state, "caches_of_constants") is None

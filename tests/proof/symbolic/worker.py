@@ -8,7 +8,8 @@ import importlib
 from collections.abc import Callable
 
 from model_check.proof.symbolic.descriptions import with_terms
-from model_check.proof.symbolic.execution import RUN, Place
+from model_check.proof.symbolic.execution import RUN, Place, Refused
+from model_check.proof.symbolic.shared_state import SharedState
 from tests.proof.symbolic import differential, exercised, programs, properties
 
 # These files are rewritten too, but a refusal must name a line of the function.
@@ -44,6 +45,18 @@ def compared(module: str, name: str) -> tuple[list[str], list[str]]:
 def refused_places(module: str, name: str) -> list[Place | None]:
     """The lines at which a function of `programs.REFUSED` is refused."""
     return [each.place for each in _comparison(module, name).refusals]
+
+
+def change_of_shared_state(name: str) -> str | None:
+    """The refusal of `SharedState` after a function of `programs.sharing` has run plainly."""
+    function = _function("sharing", name)
+    shared = SharedState()
+    function()
+    try:
+        shared.require_unchanged()
+    except Refused as refusal:
+        return refusal.what
+    return None
 
 
 def compared_with_fault(name: str, fault: str) -> list[str]:

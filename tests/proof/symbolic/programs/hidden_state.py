@@ -152,3 +152,20 @@ def variable_without_a_value(log: Log) -> object:
         return record  # refused
     except NameError:
         return None
+
+
+class _Patch:
+    def __init__(self, record: object) -> None:
+        object.__setattr__(record, "term", 0)  # refused
+
+
+def frozen_entry_in_another_constructor(log: Log) -> None:
+    _Patch(log[0])
+
+
+def frozen_entry_that_is_made_again(log: Any) -> None:
+    log[0].__init__(0, "x")  # refused
+
+
+def special_method_that_only_a_stand_in_has(vote: int | None) -> object:
+    return getattr(vote, "__len__", None)  # refused

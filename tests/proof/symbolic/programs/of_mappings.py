@@ -1,7 +1,7 @@
 """The models of dicts and sets, and the classes that inherit their methods from the library."""
 
 import operator
-from collections import Counter, OrderedDict, UserDict, defaultdict
+from collections import Counter, OrderedDict, defaultdict
 from collections.abc import MutableMapping, MutableSequence
 from types import MappingProxyType
 from typing import Any, NamedTuple
@@ -62,7 +62,7 @@ def construction(kind: Any, x: Any, xs: list[int]) -> object:
     return kind((it, -it) for it in xs), kind.fromkeys(xs, 0), kind(x, last=1)
 
 
-@for_each(dict, OrderedDict, UserDict, _Table)
+@for_each(dict, OrderedDict, _Table)
 def methods_of_a_mapping(kind: Any, counts: dict[int, int], i: int, j: int) -> object:
     own = kind(counts)
     found = [own.get(i), own.setdefault(j, 7), attempt(own.pop, i), attempt(own.popitem)]
@@ -72,7 +72,7 @@ def methods_of_a_mapping(kind: Any, counts: dict[int, int], i: int, j: int) -> o
     return found, len(own)
 
 
-@for_each(dict, OrderedDict, UserDict)
+@for_each(dict, OrderedDict)
 def operators_by_name(kind: Any, counts: dict[int, int], i: int, j: int) -> object:
     own = kind(counts).copy()
     own.__init__({j: 0})
