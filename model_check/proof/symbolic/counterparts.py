@@ -69,7 +69,8 @@ _COUNTERPARTS = {
     "Event": Counterpart((threading.Event,), _event, lambda it: (it.is_set(),)),
     "Queue": Counterpart((queue.Queue,), partial(_filled, queue.Queue), _waiting),
     "SimpleQueue": Counterpart((queue.SimpleQueue,), partial(_filled, queue.SimpleQueue), _waiting),
-    "Random": Counterpart((random.Random, random.SystemRandom), random.Random, lambda _: ()),
+    "Random": Counterpart((random.Random,), random.Random, lambda _: ()),
+    "SystemRandom": Counterpart((random.SystemRandom,), random.SystemRandom, lambda _: ()),
     "LoggerAdapter": Counterpart(
         (logging.LoggerAdapter,), logging.LoggerAdapter, lambda it: (it.logger, it.extra)
     ),

@@ -122,6 +122,19 @@ def _write(text: Any, /) -> Any:
     return RUN.models.length(text)
 
 
+def _seed(a: object = None) -> None:
+    """`random.seed`. The proof covers every seed."""
+    if not isinstance(a, int | float | str | bytes | None):
+        raise deliberate(TypeError("the seed must be None, a number, a string or bytes"))
+
+
+def _sleep(seconds: Any, /) -> None:
+    if not isinstance(seconds, int | float):
+        raise deliberate(TypeError("the length of a sleep must be a number"))
+    if not seconds >= 0:
+        raise deliberate(ValueError("sleep length must be non-negative"))
+
+
 # --- encodings -----------------------------------------------------------------------------------
 
 
@@ -133,10 +146,6 @@ def _bytes(value: Any = b"", *codec: Any, **options: Any) -> Any:
 
 
 # --- the table -----------------------------------------------------------------------------------
-
-
-def _nothing(*_: object, **__: object) -> None:
-    pass
 
 
 @cache
@@ -188,6 +197,13 @@ def models() -> dict[Any, Callable[..., Any]]:
         base64.b64decode: encodings.from_base64,
         bytes: _bytes,
         bytes.fromhex: encodings.from_hex,
+        random.Random: own.Random,
+        random.SystemRandom: own.SystemRandom,
+        random.seed: _seed,
+        time.sleep: _sleep,
+        **dict.fromkeys((sys.stdout.flush, sys.stderr.flush), lambda: None),
+        **dict.fromkeys((sys.stdout.write, sys.stderr.write), _write),
+        threading.Event: own.Event,
         threading.Lock: own.Lock,
         threading.RLock: own.RLock,
         queue.Queue: own.Queue,
@@ -198,16 +214,4 @@ def models() -> dict[Any, Callable[..., Any]]:
     found |= {each: partial(on_known_values, each) for each in PURE}
     found |= {each: partial(methods.natively, each) for each in methods.IN_PYTHON}
     found |= logger_models()
-    return found | built_in_models() | environment_models() | _alike()
-
-
-def _alike() -> dict[Any, Callable[..., Any]]:
-    """The functions that share their replacement with others."""
-    own = RUN.models
-    groups: list[tuple[Callable[..., Any], tuple[Any, ...]]] = [
-        (_nothing, (random.seed, time.sleep, sys.stdout.flush, sys.stderr.flush)),
-        (_write, (sys.stdout.write, sys.stderr.write)),
-        (own.Event, (threading.Event,)),
-        (own.Random, (random.Random, random.SystemRandom)),
-    ]
-    return {each: model for model, functions in groups for each in functions}
+    return found | built_in_models() | environment_models()

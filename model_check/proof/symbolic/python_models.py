@@ -45,6 +45,7 @@ from model_check.proof.symbolic.python_objects import (
     RLock,
     SimpleQueue,
     Suppress,
+    SystemRandom,
 )
 
 __all__ = [
@@ -59,6 +60,7 @@ __all__ = [
     "SimpleQueue",
     "SubsetView",
     "Suppress",
+    "SystemRandom",
     "backwards",
     "backwards_by_index",
     "called",

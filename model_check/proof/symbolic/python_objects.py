@@ -160,14 +160,22 @@ def _log(adapter: LoggerAdapter, name: str, /, *arguments: Any, **keywords: Any)
     called(getattr(adapter.logger, name), *arguments, **keywords | {"extra": adapter.extra})
 
 
-class Random:
+class Random(Model, real=random.Random):
     """`random.Random`, whatever its seed."""
 
-    def __init__(self, *_: object) -> None:
-        pass
+    def __init__(self, seed: object = None, /) -> None:
+        called(random.seed, seed)
 
     def __getattr__(self, name: str) -> Any:
-        return getattr(random, name)
+        is_drawing = name in random.__all__ and hasattr(random.Random, name)
+        return getattr(random, name) if is_drawing else super().__getattr__(name)
+
+
+class SystemRandom(Random, real=random.SystemRandom):
+    """`random.SystemRandom`."""
+
+    def __init__(self, seed: object = None, /) -> None:
+        pass
 
 
 class Suppress(Model, real=contextlib.suppress):

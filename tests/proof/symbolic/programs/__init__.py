@@ -15,5 +15,6 @@ import sys
 FOLLOWED = ("scalars", "lists", "loops", "objects", "texts", "subsets")
 REFUSED = ("refused", "hidden_state")
 DRAWN = ("of_sequences", "of_mappings", "of_iterators", "of_functions", "of_objects")
+DRAWN += ("of_environment",)
 if sys.version_info >= (3, 15):
     FOLLOWED += ("newest",)
