@@ -89,7 +89,7 @@ def _integer(value: Any = 0, *base: Any) -> Any:
 def _rounding(function: Callable[..., Any], value: Any, *digits: Any) -> Any:
     if type(value) is Unknown:
         return converted(function, value, *digits)
-    return function(value, *digits)
+    return real_call(function, value, *digits)
 
 
 def _is_instance(value: Any, kinds: Any, /) -> bool:

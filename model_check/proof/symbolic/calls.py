@@ -26,7 +26,7 @@ from types import (
 )
 from typing import Any, NewType, get_origin, is_typeddict
 
-from model_check.proof.symbolic import library, methods, texts
+from model_check.proof.symbolic import environment, library, methods, texts
 from model_check.proof.symbolic.classes import is_rewritten, prepare_class
 from model_check.proof.symbolic.descriptions import AnyOrder, Constant, Rows
 from model_check.proof.symbolic.encodings import BYTES, Encoded
@@ -63,7 +63,8 @@ def callee(function: Any) -> Any:
         code = own.__code__
         if code.co_filename in RUN.files:
             return partial(_generator, function) if PRODUCER in code.co_varnames else function
-        if code.co_filename.startswith(_OWN_FOLDER):
+        # The methods that `environment` gives to `random.Random` draw real numbers.
+        if code.co_filename.startswith(_OWN_FOLDER) and code.co_filename != environment.__file__:
             return function
     if is_stand_in(function):
         return function
@@ -199,7 +200,10 @@ def _of_method(method: Any, owner: Any) -> Any:
         return partial(texts.joined if name == "join" else _formatted, owner)
     if name == "encode" and type(owner) is str and owner in RUN.sampled_texts:
         return partial(_encoded_command, owner)
-    if isinstance(owner, str | bytes | int | float | re.Pattern) and name != "format_map":
+    if (
+        isinstance(owner, str | bytes | int | float | re.Pattern | re.Match)
+        and name != "format_map"
+    ):
         return partial(library.on_known_values, method)
     return _of_object(method, owner) if name in _OBJECT_METHODS else _refuse(method)
 

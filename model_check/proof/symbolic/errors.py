@@ -15,10 +15,10 @@ Otherwise a model could raise what another one raises when it is used wrongly.
 import os
 import re
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from functools import cache
 from traceback import walk_tb
-from types import CodeType
+from types import BuiltinFunctionType, CodeType
 from typing import Any
 
 from model_check.proof.symbolic.execution import RUN, Interruption
@@ -72,11 +72,20 @@ def _is_genuine(error: BaseException) -> bool:
         return False
     for frame, _ in reversed([*walk_tb(error.__traceback__)]):
         code = frame.f_code
+        if code is real_call.__code__ and _has_only_atoms(frame.f_locals):
+            return True
         if code is real_call.__code__ or _is_users(code):
             return not _is_about_a_stand_in(error)
         if code.co_filename.startswith(_PROVER_FOLDER):
             break
     return False
+
+
+def _has_only_atoms(call: Mapping[str, Any]) -> bool:
+    """Whether the variables of a `real_call` show that it has got nothing of the prover's."""
+    is_real = type(call["function"]) in (BuiltinFunctionType, type)
+    given = *call["arguments"], *call["keywords"].values()
+    return is_real and all(type(each) in (int, float, str, bytes) for each in given)
 
 
 def _is_users(code: CodeType) -> bool:

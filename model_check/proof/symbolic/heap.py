@@ -5,6 +5,7 @@ An object that is met twice is described once, and referred to by its address: a
 """
 
 import logging
+import re
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from enum import Enum
@@ -51,7 +52,7 @@ from model_check.proof.symbolic.stand_ins import (
     UnknownStore,
 )
 
-_UNCHANGING = (Enum, type, ModuleType, logging.Logger)
+_UNCHANGING = (Enum, type, ModuleType, logging.Logger, re.Pattern)
 _DEEPEST = 60
 
 

@@ -80,7 +80,8 @@ def on_known_values(function: Callable[..., Any], *arguments: Any, **keywords: A
     if any(each is operations.MISSING for each in plain) or not is_constant((*keywords.values(),)):
         return of_unknowns(function, *given, **keywords)
     result = real_call(function, *plain, **keywords)
-    return result if is_constant(result) else _as_symbolic(result)
+    is_immutable = is_constant(result) or type(result) in (re.Pattern, re.Match)
+    return result if is_immutable else _as_symbolic(result)
 
 
 def _as_plain(value: Any) -> Any:

@@ -25,7 +25,9 @@ class SharedState:
     def __init__(self) -> None:
         self._objects: dict[int, tuple[str, object, _Parts]] = {}
         modules = [*sys.modules.items()]
-        waiting = [(name, it) for name, it in modules if _is_users_file(_file_of(it))]
+        waiting: list[tuple[str, object]] = [
+            (name, it) for name, it in modules if _is_users_file(_file_of(it))
+        ]
         while waiting:
             name, thing = waiting.pop()
             if type(thing) not in ATOMS and id(thing) not in self._objects:

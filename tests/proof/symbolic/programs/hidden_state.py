@@ -2,6 +2,7 @@
 
 import functools
 import logging
+import random
 import threading
 import time
 from collections import UserDict, defaultdict
@@ -118,6 +119,13 @@ def identity_of_methods(log: Log) -> object:
 def lock_that_is_held() -> None:
     with LOCK, LOCK:  # refused
         pass
+
+
+GENERATOR = random.Random()  # noqa: S311
+
+
+def generator_of_all_servers() -> object:
+    return GENERATOR.random()  # refused
 
 
 def hash_of_a_text() -> object:

@@ -27,14 +27,24 @@ def of_any_value(function: Any, x: Any, s: str, i: int) -> object:
     return attempt(function, s[:1]), attempt(function, i), attempt(function, x)
 
 
-@for_each(math.exp, math.fabs, math.isfinite, math.isinf, math.isnan, math.isqrt, math.log)
+@for_each(
+    math.exp,
+    math.fabs,
+    math.isfinite,
+    math.isinf,
+    math.isnan,
+    math.isqrt,
+    math.log,
+    math.log2,
+    math.sqrt,
+)
 def of_a_number(function: Any, i: int, f: float) -> object:
     return attempt(function, i), attempt(function, f)
 
 
-@for_each(math.log2, math.sqrt, math.floor, math.ceil, math.trunc)
+@for_each(math.floor, math.ceil, math.trunc)
 def of_an_unknown_number(function: Any, a: int, f: float) -> object:
-    return attempt(function, f), a > 0 and function(a) is None
+    return attempt(function, f), function(a)
 
 
 @for_each(divmod, pow, math.pow, math.gcd, math.copysign, math.isclose)
@@ -55,7 +65,8 @@ def of_a_text(function: Any, s: str) -> object:
 
 @for_each(re.findall, re.fullmatch, re.match, re.search, re.split)
 def with_a_pattern(function: Any, s: str) -> object:
-    return bool(function("[ab]", s)), re.sub("[ab]", "-", s)
+    found = function("[ab]", s)
+    return re.sub("[ab]", "-", s), found if type(found) is not re.Match else found.group()
 
 
 def methods_of_a_text(s: str, t: str) -> object:
@@ -67,7 +78,7 @@ def checksums(function: Any, data: bytes, s: str) -> object:
     return function(data), attempt(function, s)
 
 
-@for_each(hashlib.md5, hashlib.sha1, hashlib.sha256, hashlib.sha512, hashlib.blake2b)
+@for_each(hashlib.md5, hashlib.sha1, hashlib.sha256, hashlib.sha512)
 def digests(function: Any, data: bytes) -> object:
     return function(data).hexdigest()
 

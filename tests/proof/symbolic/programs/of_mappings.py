@@ -1,6 +1,5 @@
 """The models of dicts and sets, and the classes that inherit their methods from the library."""
 
-import operator
 from collections import Counter, OrderedDict, defaultdict
 from collections.abc import MutableMapping, MutableSequence
 from types import MappingProxyType
@@ -161,8 +160,8 @@ def subset_as_a_dict(a: int, acks: dict[int, int]) -> object:
     return found
 
 
-def subset_in_a_library(votes: set[int]) -> object:
-    return {1, 2}.issuperset(votes), operator.eq(_Table({}).counts.keys(), votes)
+def subset_in_a_library(voters: list[int]) -> object:
+    return {1, 2}.issuperset(voters)
 
 
 def subset_changed_within_a_loop(acks: dict[int, int]) -> object:

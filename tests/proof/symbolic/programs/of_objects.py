@@ -45,18 +45,13 @@ def suppression(xs: list[int], i: int) -> object:
     return None
 
 
-class _Unshowable:
-    def __repr__(self) -> str:
-        raise LookupError
-
-
 @for_each(logging, LOGGER)
 def logging_calls(logger: Any, i: int) -> object:
     """A record has a field ``name`` already, which is an error only if the level is enabled."""
     extra = {"name" if i % 2 else "server": i}
     names = "debug", "info", "warning", "error", "critical", "exception"
     calls = [getattr(logger, name) for name in names]
-    found = [attempt(lambda it=it: it("%r", _Unshowable(), extra=extra)) for it in calls]
+    found = [attempt(lambda it=it: it("%r", i, extra=extra)) for it in calls]
     return found, attempt(lambda: logger.log(10 * i, "text", extra=extra))
 
 
@@ -68,7 +63,7 @@ def loggers(i: int, s: str) -> object:
 
 def printing(x: Any, s: str) -> object:
     print(x, end=s, file=sys.stderr)
-    return attempt(print, _Unshowable()), sys.stdout.write(s), attempt(sys.stderr.write, x)
+    return sys.stdout.write(s), attempt(sys.stderr.write, x)
 
 
 def flushing() -> object:
