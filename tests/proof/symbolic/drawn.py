@@ -46,3 +46,9 @@ def for_each[F: Callable[..., object]](*functions: object) -> Callable[[F], F]:
         return case
 
     return mark
+
+
+def as_constructor[F: Callable[..., object]](case: F) -> F:
+    """Lets a test case configure what all servers share, as their constructors may."""
+    vars(case)["is_starting"] = True
+    return case

@@ -13,6 +13,7 @@ from typing import Any
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
+from model_check.proof.symbolic.execution import RUN
 from tests.proof.symbolic import exercised
 from tests.proof.symbolic.differential import Comparison
 from tests.proof.symbolic.drawn import KNOWN, unknown_values
@@ -34,8 +35,12 @@ def tested(
         AssertionError: if it differs from plain Python, or has a refusal in every example.
     """
     names: set[str] = set()
-    for function in _functions_of(case):
-        names |= _tested(function, examples, is_seeded, is_followed)
+    RUN.is_starting = "is_starting" in vars(case)
+    try:
+        for function in _functions_of(case):
+            names |= _tested(function, examples, is_seeded, is_followed)
+    finally:
+        RUN.is_starting = False
     return frozenset(names)
 
 

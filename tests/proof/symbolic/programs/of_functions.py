@@ -69,6 +69,10 @@ def with_a_pattern(function: Any, s: str) -> object:
     return re.sub("[ab]", "-", s), found if type(found) is not re.Match else found.group()
 
 
+def formatting(atom: Any, a: int) -> object:
+    return attempt(format, atom, ">3"), attempt(format, atom, "d"), format(a)
+
+
 def methods_of_a_text(s: str, t: str) -> object:
     return attempt(s.split, t), s.startswith(t), attempt(s.index, t), t.join([s, s]), s.upper()
 

@@ -151,7 +151,7 @@ def changes_of_a_set(xs: list[int], ys: list[int], i: int) -> object:
 
 def set_of_unknowns(a: int, b: int) -> object:
     own = {each + 1 for each in (a, b)}
-    return bool(own), 3 in own | {2}, len(frozenset({1}) | own), type(own)
+    return bool(own), 3 in own | {2}, len(frozenset({1}) | own), hasattr(own, "append")
 
 
 def subset_as_a_dict(a: int, acks: dict[int, int]) -> object:
@@ -161,7 +161,7 @@ def subset_as_a_dict(a: int, acks: dict[int, int]) -> object:
 
 
 def subset_in_a_library(voters: list[int]) -> object:
-    return {1, 2}.issuperset(voters)
+    return {1, 2}.issuperset(voters), voters.__len__()
 
 
 def subset_changed_within_a_loop(acks: dict[int, int]) -> object:

@@ -8,7 +8,7 @@ import threading
 import traceback
 from typing import Any
 
-from tests.proof.symbolic.drawn import for_each
+from tests.proof.symbolic.drawn import as_constructor, for_each
 from tests.proof.symbolic.programs.records import attempt
 
 LOGGER = logging.getLogger(__name__)
@@ -59,6 +59,14 @@ def loggers(i: int, s: str) -> object:
     child = logging.getLogger(__name__).getChild("child")
     adapter = logging.LoggerAdapter(child, {"name" if i % 2 else s: i})
     return child.isEnabledFor(10 * i), attempt(adapter.debug, s), attempt(adapter.error, s)
+
+
+@as_constructor
+def configuration(i: int, s: str) -> object:
+    logger = LOGGER.getChild("configured")
+    logger.setLevel(10 * abs(i))
+    logging.basicConfig(level=logging.WARNING)
+    return attempt(logger.setLevel, s), attempt(lambda: logger.error(s, extra={"name": i}))
 
 
 def printing(x: Any, s: str) -> object:
