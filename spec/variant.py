@@ -6,11 +6,17 @@ Raft take a new message to say nothing about votes, logs or commits.
 
 Timers, properties, ``bound`` and ``stored`` may tell servers apart, so a search of a variant with
 any of them uses no symmetry.
+
+Each `Variant` is noted in `DECLARATIONS` when it is made, so that the checker can refuse code that
+declares one which is not in use.
 """
 
+import os
+import sys
 from collections.abc import Callable, Hashable, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING
+from traceback import walk_stack
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from raft_ref import Entry, NodeId, NodeState
 
@@ -51,3 +57,33 @@ class Variant:
     """Formulas on the cluster's state that help to prove the ``rules``. They are proved too."""
     servers: int | Sequence[int] = ()
     """The number of servers for which the variant is meant, or several numbers; by default, any."""
+    lineage: tuple[str, ...] = field(default=(), compare=False, repr=False)
+    """The file and line of each variant from which `dataclasses.replace` has made this one, and
+    then its own. Do not give it."""
+
+    def __post_init__(self) -> None:
+        # The first two frames are of this method and of `__init__`.
+        stack = [*walk_stack(sys._getframe(2))]
+        frame, line = next(it for it in stack if it[0].f_globals.get("__name__") not in _COPIERS)
+        place = f"{os.path.abspath(frame.f_code.co_filename)}:{line}"
+        object.__setattr__(self, "lineage", (*self.lineage, place))
+        loading = tuple(it.f_globals for it, _ in stack if it.f_code.co_name == "<module>")
+        DECLARATIONS.append(Declaration(self, loading))
+
+    @property
+    def place(self) -> str:
+        """The file and line that declare it."""
+        return self.lineage[-1]
+
+
+class Declaration(NamedTuple):
+    """The making of a `Variant`."""
+
+    variant: Variant
+    modules: tuple[Mapping[str, Any], ...]
+    """The globals of the modules that were being loaded at that moment."""
+
+
+DECLARATIONS: list[Declaration] = []
+"""All of this process, in order."""
+_COPIERS = ("dataclasses", "copy")

@@ -38,7 +38,7 @@ from model_check.cli.options.profile import PAPER_OR_HARMLESS, profile_option
 from model_check.cli.options.search import BeamOptions, completed_means
 from model_check.cli.options.settings import completed_setup, require_explorable, settings_field
 from model_check.cli.options.untested import untested_option
-from model_check.cli.options.usage import given, refuse
+from model_check.cli.options.usage import as_usage_error, given, refuse
 from model_check.cli.output_files import OutputFile, save
 from model_check.cli.plan import PLAN_OPTIONS, PlanOptions, plan_progress
 from model_check.cli.status_line import STARTING, live_progress
@@ -59,6 +59,7 @@ from model_check.plan.core import CoreSubject
 from model_check.plan.features import ALL_FEATURES, features_in
 from model_check.plan.report import core_plan_report
 from model_check.plan.watchdog import watchdog
+from model_check.raft.additions import usual_size
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import CheckResult, Setup, check
 from model_check.raft.fallbacks import check_with_fallbacks
@@ -202,7 +203,12 @@ class CheckOptions:
             click.UsageError: if there is no such core or mutant, or both are given.
         """
         mutant = self.without or self.mutant
-        return completed_setup(self.space, self.bounds, core=self.core, mutant=mutant)
+        setup = completed_setup(self.space, self.bounds, core=self.core, mutant=mutant)
+        sizes = setup.additions.stated.sizes
+        if not sizes or given("servers") or self.checkpoints.resume:
+            return setup
+        with as_usage_error():
+            return replace(setup, bounds=replace(self.bounds, servers=usual_size(sizes)))
 
 
 @click.command("check", cls=LongCommand)
@@ -347,7 +353,7 @@ def _subject(options: CheckOptions, setup: Setup) -> CoreSubject:
     subject = CoreSubject(setup.core, setup.mutant, profile, declared, excluded, seed, space)
     subject.allow_untested = options.allow_untested
     if given("servers"):
-        subject.fixed_servers = setup.bounds.servers
+        subject.limit_to((setup.bounds.servers,))
     profile.require(declared)
     if unusable := declared - subject.features:
         name = min(unusable)

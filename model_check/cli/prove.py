@@ -33,13 +33,15 @@ from model_check.cli.prove_core import (
     subject_of,
 )
 from model_check.cli.prove_progress import progress_command
-from model_check.cli.prove_variant import prove_variant, with_consequence
+from model_check.cli.prove_variant import prove_variant, refutation, verdict_of, with_consequence
 from model_check.cli.status_line import live_status
 from model_check.cli.subcommands import subcommand_follows
 from model_check.cli.verbose import verbose_option
 from model_check.conform.proving.check import ProofOptions
+from model_check.output.answer import Answer
 from model_check.proof.answer import proof_answer, satisfiable_answer, theorem_answer
 from model_check.proof.core.scope import FIXED_FEATURES, PROVED_FEATURES
+from model_check.proof.core.subject import ProofSubject
 from model_check.proof.execution import EXECUTION, SERVERS
 from model_check.proof.extended_replay import ExtendedReplay, TakenAction
 from model_check.proof.extended_run import sample_run
@@ -50,10 +52,11 @@ from model_check.proof.progress.prove import prove_progress
 from model_check.proof.progress.report import progress_part
 from model_check.proof.prove import ProofResult
 from model_check.proof.replay import StepResult, replay
-from model_check.proof.report import prove_report, satisfiable_report
+from model_check.proof.report import ProveReport, prove_report, satisfiable_report
+from model_check.proof.solvers import SolverName
 from model_check.proof.variants.additions import added_classes, knows_only_figure_2
 from model_check.rules.necessity import OF_SEVERAL_SERVERS
-from model_check.support.deadline import enforced
+from model_check.support.deadline import Deadline, enforced
 from spec.proof.actions import ACTIONS
 from spec.proof.extended.guards import ADDED_GUARDS
 from spec.proof.extended.invariants import EXTENDED_INVARIANTS
@@ -181,8 +184,6 @@ def prove_command(
         refuse(
             given("properties", "rules", "invariants", "extended"), "is not for a variant's rules"
         )
-        answer, report = prove_variant(subject, solvers, jobs, deadline_of(max_seconds), seed)
-        return give_answer(answer, report, json_path=json_path)
     chosen = properties or usual_properties(rules)
     theory = _theory(rules, invariants)
     is_plain = not extended and knows_only_figure_2(subject)
@@ -196,6 +197,8 @@ def prove_command(
         )
         options = ProofOptions(workers=jobs, seed=seed)
         return prove_with_additions(subject, additions, options, deadline, json_path)
+    if result := _of_variant(subject, chosen, solvers, jobs, deadline, seed):
+        return give_answer(*result, json_path=json_path)
     of_core = None
     if mutant or core or not (rules_only or properties or rules or invariants):
         features = frozenset(PROVED_FEATURES if extended_theory else FIXED_FEATURES)
@@ -229,6 +232,24 @@ def prove_command(
         answer = theorem_answer(safety, proof, answer, summary)
         answer = with_consequence(answer, safety, deadline)
     return give_answer(answer, report, json_path=json_path)
+
+
+def _of_variant(
+    subject: ProofSubject,
+    properties: tuple[str, ...],
+    solvers: tuple[SolverName, ...],
+    jobs: int,
+    deadline: Deadline,
+    seed: int,
+) -> tuple[Answer, ProveReport] | None:
+    """The result for a variant that a small search refutes, or that states rules or sizes."""
+    if refuted := refutation(subject, subject.stated.sizes, deadline, seed):
+        untried = prove_report(ProofResult((), 0, 0), properties, Theory(), solvers, seed)
+        return refuted, replace(untried, verdict=verdict_of(refuted))
+    if not subject.stated:
+        return None
+    core = core_proof(subject, frozenset(), solvers, jobs, deadline, seed, is_asynchronous=False)
+    return prove_variant(core, jobs, deadline, seed)
 
 
 prove_command.add_command(adapter_command)

@@ -7,13 +7,15 @@ from functools import partial
 from pathlib import Path
 
 import click
+from msgspec import structs
 
 from model_check.cli.answers import give_answer
 from model_check.cli.options.building import build_session
 from model_check.cli.options.settings import completed_setup
 from model_check.cli.progress import ShownProgress
+from model_check.cli.prove_variant import refutation, verdict_of
 from model_check.conform.proving.check import ProofOptions, prove_adapter
-from model_check.conform.proving.outcome import DEFAULT_SIZES
+from model_check.conform.proving.outcome import DEFAULT_SIZES, ProofOutcome
 from model_check.conform.proving.report import proof_report
 from model_check.conform.proving.variant_answer import variant_answer
 from model_check.proof.core.subject import ProofSubject
@@ -35,6 +37,11 @@ def require_provable(subject: ProofSubject) -> None:
     Raises:
         click.UsageError: saying which.
     """
+    if subject.core and subject.mutant and (added_classes(subject) or _declares_any(subject)):
+        raise click.UsageError(
+            "a variant cannot be proved with both --core and --mutant, since raft-ref check could "
+            "not test that system: put the changed functions into the core, and leave out --mutant"
+        )
     if subject.variant.stored:
         raise click.UsageError(
             "no proof takes a variant that declares stored, since the proofs are about whole "
@@ -44,6 +51,30 @@ def require_provable(subject: ProofSubject) -> None:
         raise click.UsageError(
             f"no proof takes a variant that both adds {', '.join(additions)} and states rules or "
             "invariants. raft-ref check tests it; a proof takes either change without the other"
+        )
+
+
+def _declares_any(subject: ProofSubject) -> bool:
+    return subject.declares_variant or replace(subject, core=None).declares_variant
+
+
+def require_stated_scope(
+    subject: ProofSubject, sizes: Sequence[int], extensions: Mapping[str, object]
+) -> None:
+    """Refuse ``sizes`` for which a variant is not meant, and those options among ``extensions``
+    that are given, if it states rules.
+
+    Raises:
+        click.UsageError: naming the option.
+    """
+    stated = subject.stated
+    if stated.sizes and not {*sizes} <= {*stated.sizes}:
+        raise click.UsageError(
+            f"the variant is declared for {stated.clusters}: leave out --servers, or change that"
+        )
+    for option in (name for name, value in extensions.items() if value and stated.has_formulas):
+        raise click.UsageError(
+            f"a variant's own rules are proved safe for Figure 2 only: leave out {option}"
         )
 
 
@@ -67,34 +98,31 @@ def prove_with_additions(
     deadline: Deadline,
     json_path: Path | None,
 ) -> int:
-    """Prove a subject that has these ``additions``, give the answer, and return the exit code.
-
-    Raises:
-        click.UsageError: if it has a mutant of the catalogue, whose code that prover cannot run.
-    """
-    if subject.mutant and ":" not in subject.mutant:
-        raise click.UsageError(
-            f"a core with {additions[0]} cannot be proved with a mutant of the catalogue: write "
-            "the change in a file, and give --mutant FILE.py:FUNCTION"
-        )
+    """Prove a subject that has these ``additions``, give the answer, and return the exit code."""
     options = replace(options, sizes=options.sizes or subject.stated.sizes)
     adapter = Adapter(
-        command=(sys.executable, "-m", _SERVER, *_arguments(subject, additions)),
+        command=(sys.executable, "-m", _SERVER, *_arguments(subject)),
         servers=(options.sizes or DEFAULT_SIZES)[0],
         step_timeout=STEP_TIMEOUT,
     )
+    sizes = options.sizes or DEFAULT_SIZES
+    if refuted := refutation(subject, sizes, deadline, options.seed):
+        untried = ProofOutcome(adapter=adapter, name=subject.title, sizes=sizes)
+        report = structs.replace(proof_report(untried), verdict=verdict_of(refuted))
+        return give_answer(refuted, report, json_path=json_path)
     space = completed_setup(Setup(bounds=Bounds(), rules=True), Bounds())
     setup = AdapterSetup(adapter=adapter, space=space, profile=PAPER)
     outcome = prove_adapter(setup, options, build_session(), ShownProgress(), deadline)
     answer = variant_answer(outcome, subject, additions)
+    if answer.verdict != "violated" and outcome.verdict == "violated":
+        outcome = replace(outcome, search=None)
     return give_answer(answer, partial(proof_report, outcome), json_path=json_path)
 
 
-def _arguments(subject: ProofSubject, additions: Sequence[str]) -> list[str]:
+def _arguments(subject: ProofSubject) -> list[str]:
     """Return the arguments with which `_SERVER` serves ``subject``."""
-    arguments = [subject.title, ",".join(additions), subject.named_core.place]
-    arguments.append(subject.core or "raft_ref.node:step")
-    place = (subject.mutant or "").rpartition(":")[0]
+    place = subject.named_core.place
+    arguments = [subject.title, place, subject.core or "raft_ref.node:step"]
     for each in subject.record.substitutions if subject.record else ():
         original = each.original
         arguments.append(f"{original.__module__}:{original.__qualname__}")

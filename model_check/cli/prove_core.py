@@ -22,7 +22,9 @@ from model_check.cli.prove_additions import (
     prove_with_additions,
     refuse_for_variant,
     require_provable,
+    require_stated_scope,
 )
+from model_check.cli.prove_variant import prove_variant, refutation, verdict_of
 from model_check.cli.status_line import live_status
 from model_check.cli.verbose import verbose_option
 from model_check.conform.proving.check import ProofOptions
@@ -50,7 +52,6 @@ from model_check.proof.core.subject import ProofSubject
 from model_check.proof.core.vectors import has_effect, vector_text
 from model_check.proof.solvers import SOLVER_NAMES, SolverName, missing
 from model_check.proof.variants.additions import added_classes, knows_only_figure_2
-from model_check.raft.variants import variant_of
 from model_check.support.deadline import Deadline
 from raft_ref.features import FEATURES
 from raft_ref.support.installation import how_to_add
@@ -122,8 +123,9 @@ def subject_of(mutant: str | None, core: str | None) -> ProofSubject:
     """
     subject = ProofSubject(mutant, core)
     with as_usage_error(), subject.in_force():
-        variant_of(subject.named_core)
-    require_provable(subject)
+        pass  # the context has loaded it
+    with as_usage_error():
+        require_provable(subject)
     return subject
 
 
@@ -233,7 +235,7 @@ def core_command(
 
     The Python source is interpreted for any number of servers, any state and any event. If a goal
     fails, a new server is led to the state that the solver has found, by the real step and under
-    the real monitor. Needs raft-ref[proof].
+    the real monitor. A variant's own rules must also imply Figure 3. Needs raft-ref[proof].
 
     Exit codes: 0 proved; 1 violated: a run breaks a rule, or raises an exception; 2 usage;
     4 inconclusive: neither, or the source has a construct that the prover cannot read.
@@ -241,6 +243,7 @@ def core_command(
     if is_plain and features:
         raise click.UsageError("--figure-2 turns all features off: leave it out, or --feature")
     subject = subject_of(mutant, core)
+    require_stated_scope(subject, sizes, {"--feature": features, "--disk async": disk == "async"})
     is_plain |= bool(subject.stated) and not features  # as in raft-ref prove
     chosen = _chosen_features(features, () if is_plain else PROVED_FEATURES, is_fixed=is_fixed)
     solvers = solvers_of(solver)
@@ -255,16 +258,23 @@ def core_command(
     if not features and knows_only_figure_2(subject):
         chosen, is_plain = frozenset(), True
     is_async = disk == "async" if disk else subject.is_of_disk or not (is_plain or features)
+    if refuted := refutation(subject, subject.stated.sizes, deadline, seed):
+        untried = core_part(CoreProof(subject, chosen, solvers, obstacle=refuted.headline))
+        report = ProveCoreReport(
+            verdict=verdict_of(refuted), solvers=solvers, seed=seed, core=untried
+        )
+        return give_answer(refuted, report, json_path=json_path)
     proof = core_proof(subject, chosen, solvers, jobs, deadline, seed, is_asynchronous=is_async)
-    report = ProveCoreReport(
-        verdict=proof.verdict, solvers=solvers, seed=seed, core=core_part(proof)
-    )
+    answer, verdict = core_answer(proof), proof.verdict
+    # That code obeys a rule of its own says nothing, until that rule is proved safe.
+    if verdict == "proved" and subject.stated.has_formulas:
+        answer, whole = prove_variant(proof, jobs, deadline, seed)
+        verdict = whole.verdict
+    report = ProveCoreReport(verdict=verdict, solvers=solvers, seed=seed, core=core_part(proof))
     is_for_pytest = show == "pytest" and str(json_path) != "-"
     if is_for_pytest and proof.breach is not None:
         click.echo(pytest_text(proof, proof.breach))
-    return give_answer(
-        core_answer(proof, is_alone=True), report, json_path=json_path, to_stderr=is_for_pytest
-    )
+    return give_answer(answer, report, json_path=json_path, to_stderr=is_for_pytest)
 
 
 @click.command("paths")

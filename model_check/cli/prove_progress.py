@@ -19,11 +19,12 @@ from model_check.cli.prove_core import (
     solvers_of,
     subject_of,
 )
+from model_check.cli.prove_variant import refutation, verdict_of
 from model_check.cli.verbose import verbose_option
 from model_check.proof.core.prove import CoreProof
 from model_check.proof.core.report import core_part
 from model_check.proof.progress.answer import progress_answer
-from model_check.proof.progress.prove import prove_progress
+from model_check.proof.progress.prove import ProgressProof, prove_progress
 from model_check.proof.progress.report import ProveProgressReport, progress_part
 from model_check.proof.variants.additions import added_classes
 
@@ -75,12 +76,17 @@ def progress_command(
     def prove_safety(features: frozenset[str]) -> CoreProof:
         return core_proof(subject, features, solvers, jobs, deadline, seed, is_asynchronous=False)
 
-    proof = prove_progress(subject, solvers, prove_safety, deadline, seed)
+    if refuted := refutation(subject, (), deadline, seed):
+        proof = ProgressProof(subject, solvers, obstacle=refuted.headline)
+    else:
+        proof = prove_progress(subject, solvers, prove_safety, deadline, seed)
     report = ProveProgressReport(
-        verdict=proof.verdict,
+        verdict=verdict_of(refuted) if refuted else proof.verdict,
         solvers=solvers,
         seed=seed,
         progress=progress_part(proof),
         core=core_part(proof.safety) if proof.safety else None,
     )
-    return give_answer(progress_answer(proof, deadline.ended), report, json_path=json_path)
+    return give_answer(
+        refuted or progress_answer(proof, deadline.ended), report, json_path=json_path
+    )

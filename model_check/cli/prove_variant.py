@@ -1,33 +1,36 @@
 """``raft-ref prove`` for code of the user's that departs from Raft's rules.
 
-If the user's file states rules of its own, `prove_variant` proves that the code obeys them, and
-that they imply the properties. A rule that is broken or not proved may still be harmless. So
-`with_consequence` then searches for a run that breaks a property.
+`refutation` searches any variant for a violation, before its proof. If the user's file states rules
+of its own, `prove_variant` proves that they imply the properties. A rule that is broken or not
+proved may still be harmless. So `with_consequence` then searches for a run that breaks a property.
 """
 
+from collections.abc import Sequence
 from contextlib import nullcontext
 from dataclasses import replace
 
 from msgspec import structs
 
-from model_check.cli.prove_core import core_proof
 from model_check.cli.status_line import live_status
+from model_check.core_check.answer import violating_run_answer
+from model_check.explain.advice import advice_after_stop
 from model_check.output.answer import Answer
 from model_check.plan.answer.core import core_plan_answer
 from model_check.plan.checking import PlanProgress, PlanSettings, check_by_plan
 from model_check.plan.core import CoreSubject
 from model_check.plan.features import ALL_FEATURES
 from model_check.proof.answer import proof_answer, theorem_answer
-from model_check.proof.core.prove import CoreProof
+from model_check.proof.core.prove import CoreProof, CoreVerdict
 from model_check.proof.core.subject import ProofSubject
 from model_check.proof.failure import prove_or_explain
 from model_check.proof.prove import ProofResult
 from model_check.proof.report import ProveReport, prove_report
-from model_check.proof.solvers import SolverName
 from model_check.proof.variant import PROPERTIES, prove_rules
+from model_check.proof.variants.additions import added_classes
+from model_check.proof.variants.search import violation_in
 from model_check.raft.bounds import Bounds
 from model_check.raft.setup import Setup
-from model_check.support.deadline import Deadline
+from model_check.support.deadline import Deadline, enforced
 from spec.proof.obligations import Theory
 from spec.proof.stated import REPLACEABLE
 from spec.proof.variant import VariantTheory
@@ -36,14 +39,37 @@ from spec.rules import RULES_BY_ID
 _GUIDE = 'see "Replace a rule" in docs/how-to/change-the-protocol.md'
 
 
+def refutation(
+    subject: ProofSubject, sizes: Sequence[int], deadline: Deadline, seed: int
+) -> Answer | None:
+    """Return the answer if a small ``raft-ref check`` of a variant, with these ``sizes``, finds a
+    violation or is stopped. Return None if the proof may begin."""
+    if not (subject.declares_variant or added_classes(subject)):
+        return None
+    found = None
+    with deadline.interruptible(), enforced(deadline), live_status("searching short runs"):
+        found = violation_in(subject.named_core, sizes, deadline, seed)
+    if found and found.counterexample:
+        return violating_run_answer(found.setup, found.counterexample)
+    if deadline.ended:
+        why = f"{subject.title} is neither proved nor refuted: stopped by {deadline.ended}"
+        return Answer(verdict="unknown", headline=why, advice=advice_after_stop(deadline.ended, ""))
+    return None
+
+
+def verdict_of(refuted: Answer) -> CoreVerdict:
+    """Return the verdict of a report whose answer is a `refutation`."""
+    return "violated" if refuted.causes else "unknown"
+
+
 def prove_variant(
-    subject: ProofSubject, solvers: tuple[SolverName, ...], jobs: int, deadline: Deadline, seed: int
+    core: CoreProof, jobs: int, deadline: Deadline, seed: int
 ) -> tuple[Answer, ProveReport]:
-    """Return the answer and the report on a variant with rules or sizes, without features."""
-    stated = subject.stated
+    """Return the answer and the report on a variant with rules or sizes. ``core`` is the proof that
+    its code obeys the rules, without features."""
+    stated, solvers = core.subject.stated, core.solvers
     # Raft's own proof also covers other quorums than majorities.
     theory = VariantTheory(stated=stated) if stated.has_formulas else Theory()
-    core = core_proof(subject, frozenset(), solvers, jobs, deadline, seed, is_asynchronous=False)
     proof = ProofResult((), 0, 0)
     failure = None
     if core.verdict != "violated" and deadline.ended is None:
@@ -111,7 +137,8 @@ def _harm(subject: ProofSubject, servers: int | None, deadline: Deadline) -> Ans
     # Without rules, a run goes on after a breach, and the first finding is the harm itself.
     space = Setup(bounds=Bounds(), ignored=frozenset(RULES_BY_ID))
     checked = CoreSubject(subject.core, subject.mutant, excluded=ALL_FEATURES, space=space)
-    checked.fixed_servers = checked.fixed_servers or servers
+    if servers and not checked.sizes:
+        checked.limit_to((servers,))
     settings = PlanSettings(depth="quick", stop_at_first=True, fail_on="safety", workers=1)
     result = check_by_plan(checked, settings, deadline, nullcontext(PlanProgress()), limit=None)
     if not (result.causes and result.causes[0].worst.names[0] in PROPERTIES):

@@ -10,7 +10,11 @@ from dataclasses import replace
 from model_check.cli.check_replay import export_run
 from model_check.cli.options.usage import as_usage_error
 from model_check.cli.sinks import Sinks
-from model_check.core_check.answer import own_properties_caveat, violating_run_answer
+from model_check.core_check.answer import (
+    own_properties_caveat,
+    own_rules_caveat,
+    violating_run_answer,
+)
 from model_check.core_check.report import replay_report
 from model_check.explain.statements import why_unreproduced
 from model_check.explorer.moves import AddressError
@@ -31,8 +35,10 @@ def own_names(additions: Additions) -> frozenset[str]:
 
 def own_caveats(chosen: Setup) -> list[Row]:
     """Return the rows that name the variant's properties and rules among those ``chosen``."""
-    rules = chosen.additions.stated.names if chosen.rules else ""
-    return [own_properties_caveat(chosen.own_properties), ("your rules", rules)]
+    return [
+        own_properties_caveat(chosen.own_properties),
+        *[own_rules_caveat(chosen)] * chosen.rules,
+    ]
 
 
 def answered_on_core(schedule: TextSchedule, chosen: Setup, sinks: Sinks) -> int | None:

@@ -69,6 +69,7 @@ def check_answer(result: CheckResult) -> Answer:
         caveats=[
             ("properties", _describe_checks(setup)),
             own_properties_caveat(setup.own_properties),
+            *[own_rules_caveat(setup)] * setup.rules,
             bounds_caveat(setup),
             variant_bound_caveat(setup),
             stored_caveat(setup),
@@ -127,6 +128,12 @@ def own_properties_caveat(properties: Iterable[OwnProperty]) -> Row:
         for each in properties
     )
     return "your own", ", ".join(named)
+
+
+def own_rules_caveat(setup: Setup) -> Row:
+    """Return the row that names the rules which the variant replaces."""
+    names = setup.additions.stated.names
+    return "your rules", names and f"{names}; only raft-ref prove can show that such a rule is safe"
 
 
 def variant_bound_caveat(setup: Setup) -> Row:

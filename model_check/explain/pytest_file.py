@@ -71,14 +71,15 @@ def _imports(setup: Setup, run: RaftReplay, actions: Sequence[Action[Any, Any]])
     if any(map(as_custom, events)):
         yield "from model_check.raft.custom_events import custom_event"
     if own:
-        yield "from model_check.raft.own_core import globals_for"
+        yield "from model_check.raft.named_core import NamedCore"
+        yield "from model_check.raft.variants import names_of"
     if names := of_core | (set() if run.violation else {"role_name"}):
         yield f"from raft_ref import {', '.join(sorted(names))}"
     if WriteCompleted() in events:
         yield "from raft_ref.disk import WriteCompleted"
     if own:
         # A plain import of the user's file would give other classes than those that the run uses.
-        yield f"\nOWN = globals_for({setup.core or setup.mutant!r})"
+        yield f"\nOWN = names_of({setup.named_core!r})"
         yield from (f'{name} = OWN["{name}"]' for name in sorted(own))
 
 

@@ -29,11 +29,12 @@ from model_check.kernel.means import Means
 from model_check.kernel.monitor import TOTALITY
 from model_check.plan.features import ALL_FEATURES, features_in
 from model_check.plan.guided import GuidedSearchRunner
+from model_check.plan.plan import plan_of, with_servers
 from model_check.plan.results import SearchFinding, SearchResult
-from model_check.plan.search import ExhaustiveSearch, PlannedSearch, RandomRuns
+from model_check.plan.search import Depth, ExhaustiveSearch, PlannedSearch, RandomRuns
 from model_check.plan.subject import ObservedRun, Subject
 from model_check.plan.watchdog import watchdog
-from model_check.raft.additions import Additions
+from model_check.raft.additions import Additions, usual_size
 from model_check.raft.bounds import ASYNC_DISK, Bounds
 from model_check.raft.check import CheckResult, Setup, check
 from model_check.raft.fallbacks import is_cleared
@@ -88,11 +89,29 @@ class CoreSubject(Subject[CheckResult]):
         if PROGRESS in without:
             self.space = replace(self.space, ignored=self.space.ignored | {PROGRESS})
         stated = self.additions.stated
-        if sizes := stated.sizes:
-            self.fixed_servers = min((it for it in sizes if it >= 3), default=max(sizes))
-        if sizes or stated.rules:  # both presume that the members never change
+        self.sizes = stated.sizes
+        """The only numbers of servers to check; empty for any."""
+        if self.sizes:
+            self.limit_to(self.sizes)
+        if self.sizes or stated.rules:  # both presume that the members never change
             self.excluded |= frozenset(MEMBERSHIP) - self.declared
         self.features = self._features_to_check()
+
+    def limit_to(self, sizes: tuple[int, ...]) -> None:
+        """Check only clusters of these ``sizes``."""
+        self.sizes = sizes
+        self.fixed_servers = usual_size(sizes)
+
+    def plan(self, depth: Depth) -> tuple[PlannedSearch, ...]:
+        """Return the searches at ``depth``, for each of the `sizes`."""
+        searches = plan_of(self.kind, depth, self.features)
+        further = (
+            replace(search, name=f"{search.name}-with-{size}-servers")
+            for size in self.sizes
+            if size != self.fixed_servers
+            for search in with_servers(searches, size)
+        )
+        return (*super().plan(depth), *further)
 
     @property
     def additions(self) -> Additions:
@@ -282,7 +301,8 @@ class CoreSubject(Subject[CheckResult]):
         # The bounds were chosen for this network. On another, the number of states is limited.
         is_usual = self.network == "replayable"
         compiled = Means(workers=1, eager=is_usual)
-        budget = Budget(max_states=None if is_usual else _MOST_STATES, deadline=deadline)
+        most = search.max_states or (None if is_usual else _MOST_STATES)
+        budget = Budget(max_states=most, deadline=deadline)
         result = check(setup, budget, compiled if search.is_compiled else Means(engine="reference"))
         found = result.exploration
         violation = result.exploration.violation
@@ -295,7 +315,7 @@ class CoreSubject(Subject[CheckResult]):
                 SearchFinding((violation.property,), found.depth, result, deadline.ended is None),
             ),
             incomplete=None if is_cut else found.stopped_by and f"stopped by {found.stopped_by}",
-            remark=f"only the first {_MOST_STATES:,} states" if is_cut else None,
+            remark=f"only the first {most:,} states" if is_cut else None,
             size=found.states,
             reached=found.reached,
             source=result,

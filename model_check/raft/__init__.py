@@ -7,7 +7,8 @@
 - `setup`: what a check is about; `check`: one check from start to end; `vacuity`: what it could not
   have found, and the bounds that could;
 - `mutants/`: the catalogue of planted bugs; `own_core`: a user's code in place of the core's;
-- `variants`: what that code declares, such as timers and properties of its own;
+- `crash`: the states from which that code restarts; `own_code`: its modules and classes;
+- `variants`: what it declares, such as timers and properties of its own;
   `additions`, `own_messages`, `own_properties`, `own_json` and `stored_entries`: how the checker
   handles these;
 - `checked_step`: the check of a user's results; `tracing`: the lines that a step runs;

@@ -5,31 +5,38 @@ already know how to handle.
 """
 
 import re
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import astuple, is_dataclass
 
+from model_check.raft.crash import COLD_RESTART, has_volatile_fields
 from model_check.raft.custom_events import EventDeclaration
 from model_check.raft.own_properties import OwnProperty, own_property
 from model_check.raft.stored_entries import StoredEntries
-from raft_ref import NodeState
+from raft_ref import NodeState, Restart
 from raft_ref.event_kinds import EVENT_KINDS
 from raft_ref.features import FEATURES, MEMBERSHIP
 from raft_ref.support.signatures import signature_of
 from spec import Variant
 from spec.proof.stated import StatedRules
+from spec.properties import FIGURE_3
 
 _OPTIONAL = (*FEATURES, "Progress")
+_COLD_RESTART = EventDeclaration(
+    name=COLD_RESTART, description="a restart with only the persistent state", like="restart"
+)
 
 
 class Additions:
     """The first state, timers, properties and bound of ``variant``, which ``place`` declares.
+    ``classes`` are those of the user's code.
 
     Raises:
         ValueError: if one of them is wrong.
     """
 
-    def __init__(self, variant: Variant, place: str = "") -> None:
+    def __init__(self, variant: Variant, place: str = "", classes: Iterable[type] = ()) -> None:
         self.variant = variant
+        self.classes = tuple(classes)
         self.timers: dict[str, object] = {}
         """The user's events, by the names of their custom events."""
         self.events: dict[str, EventDeclaration] = {}
@@ -40,17 +47,22 @@ class Additions:
             self.stated = StatedRules.of(variant.rules, variant.invariants, variant.servers)
             for timer in variant.timers:
                 self._add_timer(timer)
+            first = [type(variant.initial), type(variant.initial.role)] if variant.initial else []
+            if has_volatile_fields([*self.classes, *first]):
+                self.timers[COLD_RESTART] = Restart()
+                self.events[COLD_RESTART] = _COLD_RESTART
             for function in variant.properties:
                 own = own_property(function, self.timers)
                 if self.properties.setdefault(own.name, own) is not own:
                     raise ValueError(f"two properties are named {own.name}: rename one")
+            self._check_claims()
         except ValueError as error:
             raise ValueError(f"in the variant of {place}: {error}") from None
 
     @property
     def may_name_servers(self) -> bool:
         """Whether it has code that may tell servers apart, without a search noticing that."""
-        return bool(self.timers or self.properties or self.variant.bound or self.stored)
+        return bool(self.variant.timers or self.properties or self.variant.bound or self.stored)
 
     @property
     def new_properties(self) -> tuple[OwnProperty, ...]:
@@ -67,6 +79,26 @@ class Additions:
             raise ValueError(
                 f"the variant's own {self.stated.names} cannot be checked while members change, "
                 "since a formula presumes fixed servers: leave out membership changes"
+            )
+
+    def require_figure_3(self, checked: Collection[str]) -> None:
+        """Refuse a check of the rules that has only the properties ``checked``, if its pass would
+        rest on a rule of the variant's own.
+
+        Raises:
+            ValueError: if the variant replaces a rule, and a property of Figure 3 is left out.
+        """
+        if self.stated.rules and (absent := [name for name in FIGURE_3 if name not in checked]):
+            raise ValueError(
+                f"the variant's own {self.stated.names} may be unsafe, so a check of the rules "
+                f"needs all properties of Figure 3: check {', '.join(absent)} too"
+            )
+
+    def _check_claims(self) -> None:
+        for name in self.properties.keys() & FIGURE_3 if self.stated.rules else ():
+            raise ValueError(
+                f"it replaces both {self.stated.names} and {name}, so no check would show that the "
+                "rule keeps Figure 3: give the property another name, and both are checked"
             )
 
     def _check_fields(self) -> None:
@@ -97,6 +129,11 @@ class Additions:
         standard = (it for it in EVENT_KINDS.values() if isinstance(timer, it.type))
         like = next((it.name for it in standard if it.argument is None), None)
         self.events[name] = EventDeclaration(name=name, description="your timer", like=like)
+
+
+def usual_size(sizes: Sequence[int]) -> int:
+    """The one of a variant's ``sizes`` for a single search: the least that tolerates a fault."""
+    return min((it for it in sizes if it >= 3), default=max(sizes))
 
 
 def _require_function(name: str, given: Callable[..., object] | None, *parameters: str) -> None:

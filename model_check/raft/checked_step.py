@@ -10,11 +10,14 @@ from typing import Any, NoReturn
 
 from model_check.kernel.contracts import ContractError
 from model_check.raft.additions import Additions
+from model_check.raft.crash import COLD_RESTART, cold
+from model_check.raft.custom_events import as_custom
 from model_check.raft.own_messages import OwnSend
 from model_check.raft.own_properties import as_declared
 from model_check.raft.system import StepFunction
 from model_check.raft.tracing import FieldValue, line_that_sets, shown_path
 from raft_ref import Config, Event, Message, NodeState, Role, Send, Transition
+from spec.variant import DECLARATIONS
 
 
 class StepError(Exception):
@@ -38,8 +41,8 @@ def checked_step(
         StepError: if the result is no `Transition`, or has a message without `Send`.
         ContractError: if the checker cannot take one of its values. That is no bug of Raft.
     """
-    event = as_declared(event, additions.timers)
-    result: object = step(config, state, event)
+    state, event = _inputs(additions, state, event)
+    result = _result(step, config, state, event)
     if not isinstance(result, Transition) or not isinstance(result.state, NodeState):
         raise StepError(f"step must return a raft_ref.Transition of a NodeState, not {result!r}")
     for output in result.outputs:
@@ -71,6 +74,25 @@ def checked_step(
                 refuse(FieldValue(Send, "message", sent), problem)
             outputs[place] = OwnSend(output.message)
     return Transition(result.state, tuple(outputs))
+
+
+def _inputs(additions: Additions, state: NodeState, event: Event) -> tuple[NodeState, Event]:
+    """The state and the event as the user's code gets them."""
+    is_cold = (custom := as_custom(event)) and custom.name == COLD_RESTART
+    given = cold(state, additions.variant.initial) if is_cold else state
+    return given, as_declared(event, additions.timers)
+
+
+def _result(step: StepFunction, config: Config, state: NodeState, event: Event) -> object:
+    """What ``step`` returns, unless it loads a variant that came too late to be found."""
+    declared = len(DECLARATIONS)
+    result = step(config, state, event)
+    for late in DECLARATIONS[declared:]:
+        raise ContractError(
+            f"{late.variant.place} declares a Variant during a step, so it is not in use: "
+            "import it at the top of the module"
+        )
+    return result
 
 
 def _require_classes(first: NodeState, state: NodeState, event: Event) -> None:

@@ -27,6 +27,7 @@ from model_check.kernel.network import Network
 from model_check.kernel.node import Node, Outcome
 from model_check.kernel.system import System
 from model_check.raft.bounds import Bounds
+from model_check.raft.crash import crashed
 from model_check.raft.system import RaftNode
 from raft_ref import Message, NodeId, NodeState, Output, Restart, Send, disk
 from raft_ref.disk import AsyncDisk, ServerEvent, Write, WriteCompleted
@@ -99,8 +100,7 @@ class DiskNode(Node[NodeState, ServerEvent, Output, Message]):
                     )
             return (Outcome(with_disk(server, own), messages=leaving),)
         if isinstance(event, Restart):
-            # The core restarts with this alone. A mutant may also keep volatile state.
-            server = replace(server, persistent=own.durable)
+            server = crashed(server, own.durable)
             own = AsyncDisk(own.durable)
         outcomes = self._node.outcomes(node, server, event)
         with self._node.in_force():

@@ -8,6 +8,8 @@ still tries every order of the messages between them.
 from collections.abc import Hashable, Mapping, Sequence
 from functools import partial
 
+from model_check.raft.crash import COLD_RESTART
+from model_check.raft.custom_events import as_custom
 from raft_ref import (
     ChangeRequest,
     ClientRequest,
@@ -44,13 +46,18 @@ _SCRIPTED: dict[type, str] = {
 
 def scripted(node: NodeId, event: Hashable) -> str | None:
     """The line of a script for an event at a server; None if scripts do not mention it."""
-    word = _SCRIPTED.get(type(event))
+    word = _SCRIPTED.get(_kind(event))
     return None if word is None else f"{word} {node}"
 
 
 def _scripted_but(free: frozenset[type], node: NodeId, event: Hashable) -> str | None:
     """As `scripted`, but events of the types ``free`` may happen at any time."""
-    return None if type(event) in free else scripted(node, event)
+    return None if _kind(event) in free else scripted(node, event)
+
+
+def _kind(event: Hashable) -> type:
+    is_cold = (custom := as_custom(event)) and custom.name == COLD_RESTART
+    return Restart if is_cold else type(event)
 
 
 def script_limit(script: Sequence[str], also_free: frozenset[type]) -> InOrder[Hashable]:

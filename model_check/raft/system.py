@@ -233,7 +233,7 @@ class RaftNode(Node[NodeState, Event, Output, Message]):
             return (outcome,)
         if not self._is_within_bounds(event, outcome.state):
             return ()
-        if self.is_searched and as_custom(event):
+        if self.is_searched and as_custom(event) and not self.is_restart(event):
             self._require_end(node, outcome.state, event)
         return (outcome,)
 

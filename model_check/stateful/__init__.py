@@ -4,7 +4,6 @@ An *example* is one run that hypothesis generates. `model_check.simulator` takes
 steps. ``tests/test_safety.py`` is a short test of this kind, for the core and three properties.
 
 - `machines`, `adapter_machine`: the two public functions, which check their arguments.
-- `wrappers`: finds the variant of a decorated step function.
 - `rules`: the state machine, by which hypothesis chooses what happens.
 - `implementations`, `of_adapter`: start the servers of a step function or an adapter.
 - `cluster`: takes and checks the actions of one example.

@@ -4,6 +4,7 @@ hypothesis is optional, so it is imported only when that function is called.
 """
 
 import os
+import sys
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import replace
 from difflib import get_close_matches
@@ -14,8 +15,7 @@ from model_check.raft.bounds import ASYNC_DISK, Bounds
 from model_check.raft.named_core import NamedCore
 from model_check.raft.setup import NETWORK_NAMES, NetworkName, Setup, StepSetup
 from model_check.raft.system import StepFunction
-from model_check.raft.variants import additions_of
-from model_check.stateful.wrappers import variant_behind
+from model_check.raft.variants import additions_of, find_variant
 from raft_ref.features import EXCLUSIVE, FEATURES
 from raft_ref.support.signatures import signature_of
 from spec import Variant
@@ -57,8 +57,8 @@ def step_machine(
     Args:
         step: the function to test.
         mutant: instead of ``step``, the core with these functions replaced, as for ``--mutant``.
-        variant: what ``step`` adds to Raft; by default, the ``variant`` of its module, also
-            behind decorators. Pass it if ``step`` only calls the step of another module.
+        variant: what ``step`` adds to Raft; by default, the ``variant`` of the module that defines
+            it. If the code declares any other, you must choose; ``Variant()`` stands for none.
         features: the names of the fields of `raft_ref.Config` that are on in every example, and
             ``async_disk`` for asynchronous disks.
         optional: those that hypothesis turns on or off.
@@ -81,7 +81,9 @@ def step_machine(
     if mutant is None:
         _check_signature(step)
         place = getattr(step, "__module__", None) or "step"
-        additions = Additions(variant or variant_behind(step), place)
+        caller = sys._getframe(1).f_globals
+        variant, classes = find_variant([step], place, caller=caller, given=variant)
+        additions = Additions(variant, place, classes)
     elif step is None and variant is None:
         additions = additions_of(NamedCore(mutant=mutant))
     else:
@@ -168,6 +170,8 @@ def checked_setup(
     chosen = _names("only", known if only is None else only, known) - _names(
         "ignore", ignore, known
     )
+    if not chosen.isdisjoint(RULES_BY_ID):
+        additions.require_figure_3(chosen)
     return Setup(
         bounds=Bounds(),
         network=network,

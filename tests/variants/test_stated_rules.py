@@ -139,3 +139,57 @@ def test_a_schedule_that_the_core_leaves_early_gets_no_pass(tmp_path, monkeypatc
     monkeypatch.setattr(schedule_variant, "on_core", without_the_timeout)
     (schedule := tmp_path / "run.txt").write_text("timeout 1\nsettle\nrequest 1\nsettle\n")
     assert run(["schedule", str(schedule), f"--mutant={mutant_of(tmp_path, TOO_STRICT)}"]) == 4
+
+
+LAX = SOURCE.replace("len(config.servers) == 3 and ", "")
+
+
+@pytest.mark.parametrize(("command", "servers"), [("prove", "(3, 5)"), ("prove core", "()")])
+def test_a_rule_that_is_unsafe_for_one_size_is_refuted(command, servers, tmp_path):
+    mutant = mutant_of(tmp_path, LAX.replace("servers=3", f"servers={servers}"))
+    assert run([*command.split(), f"--mutant={mutant}"]) == 1
+
+
+def test_the_plan_has_each_size_of_the_variant(tmp_path):
+    subject = CoreSubject(mutant=mutant_of(tmp_path, LAX.replace("servers=3", "servers=(3, 5)")))
+    assert {each.bounds.servers for each in subject.plan("quick")} == {3, 5}
+
+
+def test_an_exploration_has_the_size_of_the_variant(tmp_path, capsys):
+    mutant = mutant_of(tmp_path, SOURCE.replace("servers=3", "servers=2"))
+    search = "--max-term=1", "--rules", "--engine=reference"
+    assert run(["check", f"--mutant={mutant}", *search]) == 0
+    answer = " ".join(capsys.readouterr().out.split())
+    assert "2 servers" in answer
+    assert "your rules COMMIT-CLAIMED" in answer
+
+
+@pytest.mark.parametrize(
+    ("command", "words"),
+    [
+        ("check --rules --property=LogMatching", "needs all properties of Figure 3"),
+        ("prove --property=LogMatching", "is not for a variant's rules"),
+        ("prove --rules-only", "proves no code"),
+        ("prove core --feature=read_index", "Figure 2 only"),
+        ("prove core --disk=async", "Figure 2 only"),
+        ("prove core --servers=5", "declared for 3 servers"),
+        ("prove core --core=raft_ref.node:step", "both --core and --mutant"),
+    ],
+)
+def test_no_option_gives_a_pass_for_less(command, words, tmp_path, capsys):
+    assert run([*command.split(), f"--mutant={mutant_of(tmp_path, SOURCE)}"]) == 2
+    assert words in " ".join(capsys.readouterr().err.split())
+
+
+def test_the_stateful_test_of_an_own_rule_needs_figure_3(tmp_path):
+    mutant = mutant_of(tmp_path, SOURCE)
+    with pytest.raises(ValueError, match="check LeaderCompleteness too"):
+        step_machine(mutant=mutant, ignore=["LeaderCompleteness"])
+    step_machine(mutant=mutant, only=["LogMatching"])  # no rule is checked
+
+
+def test_a_rule_and_a_property_of_figure_3_cannot_both_be_replaced(tmp_path):
+    weakened = 'def log_matching(state):\n    "Anything."\n    return True\n'
+    source = weakened + SOURCE.replace("servers=3", "properties=[log_matching]")
+    with pytest.raises(ValueError, match="replaces both COMMIT-CLAIMED and LogMatching"):
+        step_machine(mutant=mutant_of(tmp_path, source))

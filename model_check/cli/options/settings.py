@@ -136,7 +136,10 @@ def completed_setup(
     """
     properties = chosen.properties or (PROPERTY_NAMES if bounds.redirects else WITHOUT_REDIRECTS)
     with as_usage_error():
-        return replace(chosen, bounds=bounds, properties=properties, core=core, mutant=mutant)
+        setup = replace(chosen, bounds=bounds, properties=properties, core=core, mutant=mutant)
+        if setup.rules:
+            setup.additions.require_figure_3(properties)
+    return setup
 
 
 def require_explorable(properties: tuple[str, ...]) -> None:

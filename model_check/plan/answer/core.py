@@ -13,6 +13,7 @@ from model_check.core_check.answer import (
     explain_run,
     located,
     own_properties_caveat,
+    own_rules_caveat,
     stored_caveat,
     variant_bound_caveat,
 )
@@ -132,6 +133,7 @@ def _variant_caveats(subject: Subject[CheckResult]) -> Iterator[Row]:
         setup = replace(subject.space, core=subject.core, mutant=subject.mutant)
         own = setup.additions.properties.values()
         yield own_properties_caveat(each for each in own if each.name not in setup.ignored)
+        yield own_rules_caveat(setup)
         yield variant_bound_caveat(setup)
         yield stored_caveat(setup)
         if PROGRESS in setup.ignored:
@@ -140,7 +142,9 @@ def _variant_caveats(subject: Subject[CheckResult]) -> Iterator[Row]:
 
 def _narrowing(subject: Subject[CheckResult]) -> Iterator[str]:
     """Yield the ways in which the user has narrowed the plan of ``check``."""
-    if subject.fixed_servers:
+    if isinstance(subject, CoreSubject) and len(subject.sizes) > 1:
+        yield f"only {' or '.join(map(str, subject.sizes))} servers"
+    elif subject.fixed_servers:
         yield f"only {count(subject.fixed_servers, 'server')}"
     if subject.network != "replayable":
         yield NETWORK_FAULTS[subject.network]

@@ -67,9 +67,9 @@ _OF_COMPARISONS = {
 """By the name of a comparison that fails: the headline, the open goal in words, and the advice."""
 
 
-def core_answer(proof: CoreProof, progress: str = "", *, is_alone: bool = False) -> Answer:
+def core_answer(proof: CoreProof, progress: str = "") -> Answer:
     """Return the answer on the core. ``progress`` is the result of the proof of progress, if that
-    was tried too. If this proof ``is_alone``, that of the rules was not tried."""
+    was tried too."""
     goals = sum(case.goals for case in proof.cases)
     answer = Answer(
         verdict=proof.verdict,
@@ -87,13 +87,6 @@ def core_answer(proof: CoreProof, progress: str = "", *, is_alone: bool = False)
             causes=[with_location(cause, location_of_breach(proof.subject, proof.breach))],
             advice=_breach_advice(proof, proof.breach),
             sections=[Section(title=title, lines=[*path_lines(proof.breach)])],
-        )
-    if proof.verdict == "proved" and is_alone and proof.subject.stated.rules:
-        unproved = "not proved", f"safety: that its own {proof.subject.stated.names} is safe"
-        return replace(
-            core_answer(proof),
-            caveats=[unproved, *_limits(proof, has_progress=False)],
-            advice=f"raft-ref prove {proof.subject.named_core.option} proves safety",
         )
     if proof.verdict == "proved":
         return replace(

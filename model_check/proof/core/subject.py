@@ -15,12 +15,13 @@ from inspect import isfunction, unwrap
 import raft_ref
 from model_check.proof.core.module_names import LoadedModule, is_only_a_folder
 from model_check.proof.core.scope import features_for, has_changes
+from model_check.raft.additions import NO_ADDITIONS
 from model_check.raft.mutants import Mutant
 from model_check.raft.mutants.catalogue import ALL_MUTANTS
 from model_check.raft.named_core import NamedCore
 from model_check.raft.own_core import CORE_FUNCTIONS, core_named, globals_for, mutant_named
 from model_check.raft.system import StepFunction
-from model_check.raft.variants import stated_by, variant_of
+from model_check.raft.variants import additions_of
 from raft_ref import (
     Config,
     Event,
@@ -67,12 +68,17 @@ class ProofSubject:
     @property
     def variant(self) -> Variant:
         """What the user's file declares."""
-        return variant_of(self.named_core)
+        return additions_of(self.named_core).variant
+
+    @property
+    def declares_variant(self) -> bool:
+        """Whether that is anything."""
+        return self.variant != NO_ADDITIONS.variant
 
     @property
     def stated(self) -> StatedRules:
         """The rules, invariants and sizes that the user's file states."""
-        return stated_by(self.named_core)
+        return additions_of(self.named_core).stated
 
     @property
     def gets_all_events(self) -> bool:
@@ -163,7 +169,7 @@ class ProofSubject:
             ValueError: if there is no such mutant or function.
         """
         own = raft_ref.step if self.core is None else _given_valid_messages(core_named(self.core))
-        stated_by(self.named_core)  # a mistake in the declaration is reported before any work
+        additions_of(self.named_core)  # a mistake in the declaration is reported before any work
         if self.mutant is None:
             yield own
             return

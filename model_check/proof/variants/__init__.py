@@ -4,5 +4,6 @@
 variant goes to `model_check.proof.adapter`, which infers one, for each of some sizes of cluster.
 
 - `additions` finds what a variant adds.
+- `search` looks for a run that refutes any variant, before its proof.
 - `server` is the adapter through which that prover runs the variant.
 """

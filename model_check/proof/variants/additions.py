@@ -9,29 +9,25 @@ from inspect import ismodule
 from model_check.proof.core.module_names import LoadedModule, ModuleNames, UnknownModule
 from model_check.proof.core.module_state import users_modules
 from model_check.proof.core.subject import ProofSubject
-from raft_ref import Candidate, Entry, Follower, Leader, Log, NodeState, PersistentState
+from model_check.raft.named_core import NamedCore
+from model_check.raft.variants import additions_of
+from raft_ref import Entry, Log, NodeState, PersistentState, Role
 from raft_ref.events import ExtensionEvent
 from raft_ref.features import FEATURES
 from raft_ref.schema import members_of
 
 _WITH_FEATURES = re.compile(r"raft_ref(\.(node|disk|reconfiguration|extensions.*))?")
-_OF_A_STATE = NodeState, PersistentState, Follower, Candidate, Leader, Log, Entry
+_OF_A_STATE = NodeState, PersistentState, Role, Log, Entry
 
 
 def added_classes(subject: ProofSubject) -> list[str]:
     """The names of the subject's own classes of states, messages and timers. If there are any, the
     proof of the core does not apply."""
-    if not subject.named_core.is_own:
-        return []
     variant = subject.variant
     declared = [*variant.timers, *([] if variant.initial is None else [variant.initial])]
-    kinds = [*_own_classes(subject), *(type(each) for each in declared if each != NodeState())]
+    is_new = (it for it in declared if type(it) is not NodeState or it != NodeState())
+    kinds = [*_own_classes(subject), *map(type, is_new)]
     return [*dict.fromkeys(each.__name__ for each in kinds)]
-
-
-def added_entry_classes(subject: ProofSubject) -> list[str]:
-    """The names of the subject's own classes of log entries."""
-    return [*dict.fromkeys(it.__name__ for it in _own_classes(subject) if issubclass(it, Entry))]
 
 
 def knows_only_figure_2(subject: ProofSubject) -> bool:
@@ -51,11 +47,9 @@ def knows_only_figure_2(subject: ProofSubject) -> bool:
 
 
 def _own_classes(subject: ProofSubject) -> Iterator[type]:
-    for module in _modules(subject):
-        for value in module.namespace.values():
-            is_own = isinstance(value, type) and value.__module__.partition(".")[0] != "raft_ref"
-            if is_own and (issubclass(value, _OF_A_STATE) or _is_message(value)):
-                yield value
+    for named in (NamedCore(core=subject.core), NamedCore(mutant=subject.mutant)):
+        classes = additions_of(named).classes
+        yield from (it for it in classes if issubclass(it, _OF_A_STATE) or _is_message(it))
 
 
 def _modules(subject: ProofSubject) -> list[LoadedModule]:

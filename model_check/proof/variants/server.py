@@ -1,9 +1,12 @@
 """An adapter for a user's variant of the core, with all features off.
 
-    python -m model_check.proof.variants.server TITLE CLASSES PLACE STEP [ORIGINAL REPLACEMENT]...
+    python -m model_check.proof.variants.server TITLE PLACE STEP [ORIGINAL REPLACEMENT]...
 
-CLASSES are the names of the variant's classes, with commas between, and PLACE is its module or
-file. Each function is named as ``MODULE:FUNCTION`` or ``FILE.py:FUNCTION``.
+PLACE is the module or file that the user has named. Each function is named as ``MODULE:FUNCTION``
+or ``FILE.py:FUNCTION``.
+
+It must take every step that ``raft-ref check`` takes without features. So besides the variant's
+timers, it has events that choose the kind of the next restart, and the size of batches.
 
 The prover rewrites modules as they are imported, so this program imports the user's code itself,
 and never restores the core.
@@ -13,7 +16,6 @@ import base64
 import pickle
 import sys
 from collections.abc import Hashable, Mapping, Sequence
-from dataclasses import replace
 from functools import cache, reduce
 from importlib import import_module
 from importlib.util import module_from_spec, spec_from_file_location
@@ -21,24 +23,31 @@ from itertools import batched
 from types import ModuleType
 from typing import Any, ClassVar
 
-from model_check.raft.variants import variant_in
+from model_check.proof.variants import entries
+from model_check.raft import crash
+from model_check.raft.variants import find_variant
 from raft_ref.adapter import AdapterServer, Json, sent, serve
 from raft_ref.config import Config
 from raft_ref.events import (
     Apply,
     ClientRequest,
+    ContactLost,
     ElectionTimeout,
     HeartbeatTimeout,
     Receive,
     Restart,
     Restore,
     Send,
+    TransferTimeout,
     Transition,
 )
 from raft_ref.messages import AppendEntries, AppendEntriesReply, RequestVote, RequestVoteReply
-from raft_ref.types import Candidate, Entry, Leader, NodeState
+from raft_ref.types import Entry, Follower, Leader, NodeState, role_name
 
 _ELECTS = "-elects"
+_LARGER_BATCHES = "larger-batches"
+_OTHER_RESTART = "other-restart"
+_OF_ROLE = "timer-of-role"
 _READ_BY_THE_RULES = (
     (RequestVote, ("term", "last_log_index", "last_log_term")),
     (RequestVoteReply, ("term", "vote_granted")),
@@ -55,11 +64,16 @@ class VariantServer(AdapterServer):
     initial: ClassVar[NodeState]
     timers: ClassVar[Mapping[str, Hashable]]
     classes: ClassVar[Sequence[str]]
+    has_own_entries: ClassVar[bool]
+    cold: ClassVar[Any]
+    require_copies: ClassVar[Any]
 
     def __init__(self, node: int, nodes: list[int], options: dict[str, str]) -> None:
         self._id = node
         self._servers = frozenset(nodes)
         self._state = self.initial
+        self._batch = 1
+        self._restarts_cold = False
         self._applied: list[Json] = []
         self._restored: Json | None = None
 
@@ -81,8 +95,9 @@ class VariantServer(AdapterServer):
         return self._take(Receive(message))
 
     def restart(self) -> list[Json]:
-        """Lose all but the persistent state, as a crash does, and take the step for `Restart`."""
-        self._state = replace(self.initial, persistent=self._state.persistent)
+        """Take the step for `Restart`, from either state of `model_check.raft.crash`."""
+        if self._restarts_cold:
+            self._state = VariantServer.cold(self._state, self.initial)
         return self._take(Restart())
 
     def harmless_kinds(self) -> list[str]:
@@ -93,10 +108,26 @@ class VariantServer(AdapterServer):
         """Each timer twice, since the rules let only an election timeout begin an election."""
         plain = [{"name": name, "description": repr(it)} for name, it in self.timers.items()]
         like = "election_timeout"
-        return plain + [{**it, "name": f"{it['name']}{_ELECTS}", "like": like} for it in plain]
+        electing = [{**it, "name": f"{it['name']}{_ELECTS}", "like": like} for it in plain]
+        return [
+            *plain,
+            *electing,
+            {"name": _OF_ROLE, "description": "the end of a contact or a transfer"},
+            {"name": _LARGER_BATCHES, "description": "one more entry fits into a message"},
+            {"name": _OTHER_RESTART, "description": "restarts now lose, or keep, volatile fields"},
+        ]
 
     def custom_event(self, name: str, argument: int, like: Json | None) -> list[Json]:
-        """Take the step for a timer, under exactly one of its two names."""
+        """Change a setting, or take the step for a timer under exactly one of its two names."""
+        if name == _LARGER_BATCHES:
+            self._batch += 1
+            return []
+        if name == _OTHER_RESTART:
+            self._restarts_cold = not self._restarts_cold
+            return []
+        if name == _OF_ROLE:
+            timer = _timer_of_role(self._state)
+            return [] if timer is None else self._take(timer)
         transition = self._transition(self.timers[name.removesuffix(_ELECTS)])
         elects = transition.state.persistent.current_term > self._state.persistent.current_term
         if like is None:
@@ -128,13 +159,17 @@ class VariantServer(AdapterServer):
 
     def fingerprint(self) -> str:
         """The whole state."""
-        return repr(self._state)
+        return repr((self._state, self._batch, self._restarts_cold))
 
     def _take(self, event: object) -> list[Json]:
         return self._carry_out(self._transition(event))
 
     def _transition(self, event: object) -> Any:
-        return VariantServer.step(Config(id=self._id, servers=self._servers), self._state, event)
+        config = Config(id=self._id, servers=self._servers, max_entries_per_append=self._batch)
+        transition = VariantServer.step(config, self._state, event)
+        if self.has_own_entries:
+            VariantServer.require_copies(self._state, event, transition)
+        return transition
 
     def _carry_out(self, transition: Transition) -> list[Json]:
         self._state = transition.state
@@ -146,13 +181,25 @@ class VariantServer(AdapterServer):
         ]
         for each in [each for each in outputs if isinstance(each, Restore)]:
             self._restored = {"index": each.index, "term": each.term}
-        return [_described(each.message) for each in outputs if isinstance(each, Send)]
+        return [self._sent(each.message) for each in outputs if isinstance(each, Send)]
+
+    def _sent(self, message: Any) -> Json:
+        if message.source != self._id or message.destination not in self._servers:
+            raise ValueError("a message must be from its sender, to a server of the cluster")
+        return _described(message)
+
+
+def _timer_of_role(state: NodeState) -> object:
+    """The timer that ``state`` asks for. A variant may set these fields without the feature."""
+    role = state.role
+    if isinstance(role, Follower) and role.in_contact:
+        return ContactLost()
+    return TransferTimeout() if isinstance(role, Leader) and role.transferee is not None else None
 
 
 def _role_name(state: NodeState) -> str:
-    if isinstance(state.role, Leader):
-        return "leader"
-    return "candidate" if isinstance(state.role, Candidate) else "follower"
+    name = role_name(state.role)
+    return "follower" if name == "pre_candidate" else name
 
 
 def _shown(entry: Entry) -> Json:
@@ -190,9 +237,10 @@ def _function(name: str) -> Any:
     return reduce(getattr, path.split("."), _module(place))
 
 
-def main(title: str, classes: str, declaring: str, step: str, *replaced: str) -> None:
-    """Serve the variant that the module or file ``declaring`` declares."""
-    variant = variant_in(vars(_module(declaring)), declaring)
+def main(title: str, place: str, step: str, *replaced: str) -> None:
+    """Serve the variant of the module or file ``place``."""
+    own = [*map(_function, replaced[1::2] or [step])]
+    variant, classes = find_variant(own, place, named=vars(_module(place)))
     _function(step)  # so that all modules which import an original are loaded
     if replaced:
         # Imported here, since a program that needs no mutant starts much sooner.
@@ -203,7 +251,11 @@ def main(title: str, classes: str, declaring: str, step: str, *replaced: str) ->
     VariantServer.step = _function(step)
     VariantServer.initial = variant.initial or NodeState()
     VariantServer.timers = {f"timer-{n}": each for n, each in enumerate(variant.timers, start=1)}
-    VariantServer.classes = classes.split(",")
+    VariantServer.classes = [each.__name__ for each in classes]
+    VariantServer.has_own_entries = bool(Entry.__subclasses__())
+    # The prover follows no module of `model_check`, but it follows a file.
+    VariantServer.cold = _function(f"{crash.__file__}:cold")
+    VariantServer.require_copies = _function(f"{entries.__file__}:require_copies")
     serve(title, VariantServer)
 
 

@@ -36,7 +36,7 @@ def burst_event(step: MonitoredStep, chance: Random) -> EnvironmentEvent | None:
     if not isinstance(event, ClientRequest | ReadRequest | Restart | HeartbeatTimeout):
         return None
     has_effect = isinstance(step.after.role, Leader) or step.after != step.before
-    if not has_effect or chance.random() >= _SHARES[type(event)]:
+    if not has_effect or chance.random() >= _SHARES.get(type(event), 0):
         return None
     return NEW_COMMAND if isinstance(event, ClientRequest) else event
 

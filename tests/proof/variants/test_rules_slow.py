@@ -5,7 +5,9 @@ from typing import Any
 
 import pytest
 
+from model_check.cli.main import run
 from model_check.cli.prove_variant import prove_variant
+from model_check.proof.core.prove import prove_core
 from model_check.proof.core.subject import ProofSubject
 from model_check.proof.variant import prove_rules
 from model_check.support.deadline import Deadline
@@ -77,6 +79,16 @@ def test_a_false_invariant_is_not_assumed() -> None:
 def test_the_example(tmp_path: Path, old: str, new: str, verdict: str, words: str) -> None:
     (path := tmp_path / "mine.py").write_text(SOURCE.replace(old, new))
     subject = ProofSubject(mutant=f"{path}:handle_append_entries")
-    answer, report = prove_variant(subject, ("z3",), 1, Deadline(), 0)
+    answer, report = prove_variant(prove_core(subject, frozenset(), jobs=1), 1, Deadline(), 0)
     assert (answer.verdict, report.verdict) == (verdict, verdict)
     assert words in answer.headline
+
+
+@pytest.mark.parametrize(("servers", "code"), [("3", 0), ("(3, 4)", 4)])
+def test_the_proof_of_the_core_includes_that_of_its_own_rules(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, servers: str, code: int
+) -> None:
+    """The code is safe for any size, but its rule is not."""
+    monkeypatch.setattr("model_check.cli.prove_variant._harm", lambda *_: None)
+    (path := tmp_path / "mine.py").write_text(SOURCE.replace("servers=3", f"servers={servers}"))
+    assert run(["prove", "core", f"--mutant={path}:handle_append_entries", "--jobs=1"]) == code

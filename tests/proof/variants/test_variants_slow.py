@@ -17,6 +17,12 @@ def beside_the_variants(monkeypatch):
     monkeypatch.chdir(Path(__file__).parent)
 
 
+@pytest.fixture
+def no_search(monkeypatch):
+    """Leave out the small check, which would find the bug before the proof does."""
+    monkeypatch.setattr("model_check.cli.prove_variant.violation_in", lambda *_: None)
+
+
 @pytest.mark.parametrize(
     "core", ["with_fields.py:cached_term", "with_fields.py:true_stamp", "with_messages.py:gossip"]
 )
@@ -30,9 +36,11 @@ def test_a_counter_of_votes_is_proved_for_four_servers():
     assert run(["prove", "core", "--mutant=with_fields.py:count_votes", "--servers", "4"]) == 0
 
 
+@pytest.mark.usefixtures("no_search")
 @pytest.mark.parametrize(
     ("option", "rule"),
     [
+        ("--core=../../variants/lazy_leader.py:step", "RESTART-LOG|CommitStability"),
         ("--core=with_fields.py:wrong_cache", "VOTE-REQUEST-TRUTHFUL"),
         ("--core=with_fields.py:volatile_vote", "RESTART-VOTE"),
         ("--core=with_fields.py:false_stamp", "COMMIT-"),
@@ -48,6 +56,7 @@ def test_an_unsafe_twin_gets_a_real_run(option, rule, capsys):
     assert re.search(rule, capsys.readouterr().out.splitlines()[0])
 
 
+@pytest.mark.usefixtures("no_search")
 def test_the_search_after_a_failed_proof_fires_the_timers_of_a_variant(monkeypatch, capsys):
     monkeypatch.setattr(runs, "BRIEF_WORK", 0)
     monkeypatch.setattr(runs, "SEARCH_WORK", 30_000)
@@ -79,12 +88,36 @@ def step(config, state, event):
 """
 
 
-def test_a_proof_says_that_it_omits_the_added_fields_of_entries(tmp_path, capsys):
-    (path := tmp_path / "mine.py").write_text(STAMPS_WHAT_IT_APPLIES)
-    assert run(["prove", "core", f"--core={path}:step", "--servers=2", "--jobs=1"]) == 0
-    answer = flat(capsys.readouterr().out)
-    assert "if only an entry's term and command count" in answer
-    assert "not proved that servers agree on what Stamped adds" in answer
+STAMPS_ITS_ENTRIES = """
+from dataclasses import dataclass, replace
+
+from raft_ref import ClientRequest, Entry, Leader, figure_2
+
+
+@dataclass(frozen=True, slots=True)
+class Stamped(Entry):
+    committed: int = 0
+
+
+def step(config, state, event):
+    if not (isinstance(event, ClientRequest) and isinstance(state.role, Leader)):
+        return figure_2.step(config, state, event)
+    entry = Stamped(state.current_term, event.command, committed=state.commit_index)
+    state = state.with_log(replace(state.log, entries=(*state.log.entries, entry)))
+    return figure_2.send_to_all(config, state, state.role)
+"""
+
+
+@pytest.mark.usefixtures("no_search")
+@pytest.mark.parametrize(
+    ("source", "code", "words"),
+    [(STAMPS_ITS_ENTRIES, 0, "is safe"), (STAMPS_WHAT_IT_APPLIES, 4, "an applied entry is not")],
+    ids=["copied", "changed"],
+)
+def test_the_proof_covers_the_added_fields_of_entries(source, code, words, tmp_path, capsys):
+    (path := tmp_path / "mine.py").write_text(source)
+    assert run(["prove", "core", f"--core={path}:step", "--servers=2", "--jobs=1"]) == code
+    assert words in flat(capsys.readouterr().out)
 
 
 FLEXIBLE = """
