@@ -298,11 +298,13 @@ def _shallow_copy(value: Any) -> Any:
     if is_stand_in(value):
         return value.copy() if issubclass(type(value), Store) and hasattr(value, "copy") else value
     found = contents(value)
-    if found is None or callable(value):
-        return value if is_constant(value) or callable(value) else Unknown().refuse()
+    if isinstance(value, types.FunctionType | types.BuiltinFunctionType | type):
+        return value
+    if found is None or type(value) is partial:
+        return value if is_constant(value) else Unknown().refuse()
     if hasattr(type(value), "__copy__") and type(value) not in (deque, defaultdict):
         return RUN.models.called(value.__copy__)
-    copies.require_no_method(found.kind, copies.COPY_METHODS)
+    copies.require_rebuilt(found.kind)
     if is_value_kind(found.kind):
         return assembled(found.kind, found.keys, list(found.values))
     result = blank(found.kind)

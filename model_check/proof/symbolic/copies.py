@@ -17,7 +17,7 @@ from collections import defaultdict, deque
 from collections.abc import Callable, Iterator
 from enum import Enum
 from functools import partial
-from types import BuiltinFunctionType, FrameType, FunctionType, ModuleType, NoneType
+from types import BuiltinFunctionType, FrameType, FunctionType, MethodType, ModuleType, NoneType
 from typing import Any, NoReturn
 
 from model_check.proof.symbolic.descriptions import (
@@ -84,6 +84,8 @@ def _constants_in(value: Description) -> Iterator[Any]:
                 if type(key) is not Attribute:
                     parts = within_description(copy_described(key))
                     yield from (each.value for each in parts if isinstance(each, Constant))
+        case _:
+            pass
 
 
 def _parts_to_copy(value: Description) -> Iterator[Description]:
@@ -131,7 +133,7 @@ def _require_kept(constant: object, methods: tuple[str, ...]) -> None:
     if isinstance(constant, Enum):
         require_no_method(type(constant), tuple(it for it in methods if it != "__new__"))
     elif not (is_function or isinstance(constant, type | logging.Logger)):
-        _refuse_copy(f"a {type(constant).__qualname__} that all servers share")
+        _refuse_copy(f"an object of the class {type(constant).__qualname__} that all servers share")
 
 
 def _classes_to_rebuild(kind: Any, methods: tuple[str, ...]) -> list[type]:
@@ -145,6 +147,12 @@ def _classes_to_rebuild(kind: Any, methods: tuple[str, ...]) -> list[type]:
         _refuse_copy(f"a {kind.__qualname__}, for which `copyreg` has a function")
     require_no_method(kind, (*methods, *(DICT_METHODS if issubclass(kind, dict) else ())))
     return [kind]
+
+
+def require_rebuilt(kind: Any) -> None:
+    """Refuse `copy.copy` of an object, unless that has the same parts."""
+    if kind is not MethodType:
+        _classes_to_rebuild(kind, COPY_METHODS)
 
 
 def _is_pickled_by_name(constant: object) -> bool:

@@ -229,7 +229,7 @@ def _may_have_surrogate(text: Any) -> bool:
 
 def to_base64(data: Any, /) -> Any:
     """`base64.b64encode`."""
-    if issubclass(type(data), StandIn) and data.__class__ is bytes:
+    if issubclass(type(data), StandIn) and issubclass(data.__class__, bytes):
         return Encoded(BASE64, data.description())
     if is_constant(data):
         return real_call(base64.b64encode, data)

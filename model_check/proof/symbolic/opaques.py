@@ -93,7 +93,7 @@ def opaque_of(value: Description) -> Opaque:
         value.kind,
         values=reduce(or_, map(domain_of, items.values()), NOTHING),
         keys=reduce(or_, map(_of_key, items), NOTHING),
-        default=factory and _made_by(factory),
+        default=None if factory is None else _made_by(factory),
     )
 
 

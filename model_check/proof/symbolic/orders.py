@@ -35,8 +35,9 @@ from model_check.proof.symbolic.stand_ins import ListStore
 
 MOST_MEMBERS = 7
 """The orders of a larger set are not compared, as that takes exponential time."""
-_VIEWS = (type({}.keys()), type({}.values()), type({}.items()), MappingProxyType)
-_ITERATORS = tuple(type(iter(each)) for each in (set(), {}, {}.values(), {}.items()))
+_VIEWS: tuple[type, ...] = (type({}.keys()), type({}.values()), type({}.items()), MappingProxyType)
+_EMPTY: tuple[Any, ...] = (set(), {}, {}.values(), {}.items())
+_ITERATORS = tuple(type(iter(each)) for each in _EMPTY)
 
 
 @dataclass(slots=True)

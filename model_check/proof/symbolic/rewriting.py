@@ -368,8 +368,8 @@ class _FunctionRewriter:
         loop.body = [ast.Pass(), *self._block(node.body, replace(context, is_in_native_loop=True))]
         loop.orelse = self._block(node.orelse, context)
         if isinstance(loop, ast.For):
+            loop.body.insert(0, self._assignment([loop.target], load("__element__")))
             loop.target = store("__element__")
-            loop.body.insert(0, self._assignment([node.target], load("__element__")))
             loop.iter = hook("native", self._expression.visit(loop.iter))
         else:
             loop.test = self._expression.visit(loop.test)

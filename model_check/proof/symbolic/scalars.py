@@ -353,7 +353,7 @@ class Choice(StandIn):
             if is_equal and type(other) is str and self.one_of.may_be_text:
                 RUN.answers[TextCode(self.one_of.code), "value"] = other
             return is_equal
-        if isinstance(other, StandIn) and other.__class__ in (
+        if issubclass(type(other), StandIn) and other.__class__ in (
             str,
             bytes,
         ):  # it was encoded or built

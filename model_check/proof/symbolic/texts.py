@@ -16,7 +16,7 @@ from model_check.proof.interpreter.terms import ONE, TRUE, disjunction, term_of
 from model_check.proof.symbolic.branches import with_merged_paths
 from model_check.proof.symbolic.copies import is_rebuilt_from_repr, own_method
 from model_check.proof.symbolic.descriptions import ATOMS, OneOf, Opaque, Rows
-from model_check.proof.symbolic.domains import ANY_TEXT, ANYTHING, AnyObject
+from model_check.proof.symbolic.domains import ANY_TEXT, ANYTHING, AnyObject, Domain
 from model_check.proof.symbolic.encodings import REPR, Encoded, written
 from model_check.proof.symbolic.errors import deliberate, real_call
 from model_check.proof.symbolic.execution import RUN, note_traceback
@@ -164,7 +164,7 @@ def _samples(value: Any) -> list[Any]:
         own = [each for _, option in value.one_of.options for each in _samples(option.value)]
         return own + (ANY_TEXT.samples() if value.one_of.may_be_text else [])
     if type(value) in (Number, Encoded, Unknown) and value.as_unknown().domain.is_typed:
-        values = value.as_unknown().domain
+        values: Domain = value.as_unknown().domain
         return values.samples() + [2**21] * (int in values.kinds)  # this is no character
     return [value if _is_few(value) else _Shown()]
 
@@ -305,7 +305,7 @@ _CONVERSIONS: dict[str, Callable[[Any], Any]] = {"": lambda it: it, "s": str, "r
 
 def modulo(left: Any, right: Any) -> Any:
     """The operator ``%``."""
-    left = left.decided() if type(left) is Choice and left.__class__ is str else left
+    left = left.decided() if type(left) is Choice and _is_text(left) else left
     if type(left) is not str:
         is_format = issubclass(type(left), str | bytes) and not is_constant(right)
         return refuse() if is_format else real_call(operator.mod, left, right)

@@ -28,7 +28,7 @@ from model_check.proof.symbolic.scalars import Number
 from model_check.proof.symbolic.stand_ins import ORDERINGS, Unknown, define, remembered
 
 _MIRRORED = {"lt": "gt", "le": "ge", "gt": "lt", "ge": "le", "eq": "eq", "ne": "ne"}
-_RELATIONS = ((0, 1), (0, 0), (1, 0), (math.nan, 0))
+_RELATIONS: tuple[tuple[float, float], ...] = ((0, 1), (0, 0), (1, 0), (math.nan, 0))
 """Two numbers for each way in which two values can compare."""
 
 

@@ -55,6 +55,10 @@ class UnknownContainer(UnknownStore, made_as="unknown"):
 
     @property  # type: ignore[misc]
     def __class__(self) -> type:
+        return self._kind
+
+    @property
+    def _kind(self) -> type:
         return self.state.opaque.kind or object
 
     @property
@@ -63,7 +67,7 @@ class UnknownContainer(UnknownStore, made_as="unknown"):
 
     @property
     def _is_dict(self) -> bool:
-        return self.__class__ in _DICTS
+        return self._kind in _DICTS
 
     def refuse(self, *_: object) -> NoReturn:
         """Refuse an operation that needs the content."""
@@ -86,7 +90,7 @@ class UnknownContainer(UnknownStore, made_as="unknown"):
         return bool(self._opaque.values.kinds) and is_filled(self.state)
 
     def __contains__(self, value: object) -> bool:
-        if self._is_dict or self.__class__ in _SETS:
+        if self._is_dict or self._kind in _SETS:
             key = _key(value)
         else:
             require_plain_data(value, self)
@@ -107,7 +111,7 @@ class UnknownContainer(UnknownStore, made_as="unknown"):
         return self._copy()
 
     def _missing(self, key: object) -> Any:
-        kind = self.__class__
+        kind = self._kind
         if kind is Counter:
             return 0
         if kind is not defaultdict:
@@ -118,7 +122,7 @@ class UnknownContainer(UnknownStore, made_as="unknown"):
         return value
 
     def _position(self, index: object) -> Any:
-        if self.__class__ in _SETS:
+        if self._kind in _SETS:
             raise deliberate(TypeError("a set is not subscriptable"))
         position, length = index_term(index), index_term(self.size())
         if not RUN.decide((-length <= position) & (position < length)):
@@ -126,7 +130,7 @@ class UnknownContainer(UnknownStore, made_as="unknown"):
         return position
 
     def _require_slice(self, key: slice) -> None:
-        if self.__class__ not in (list, tuple) or key.step is not None:
+        if self._kind not in (list, tuple) or key.step is not None:
             refuse()
         for bound in (key.start, key.stop):
             index_term(0 if bound is None else bound)
@@ -200,7 +204,7 @@ class UnknownContainer(UnknownStore, made_as="unknown"):
 
     def __delitem__(self, key: Any) -> None:
         if self._is_dict:
-            if self.__class__ is not Counter and key not in self:
+            if self._kind is not Counter and key not in self:
                 raise deliberate(KeyError(key))
             self._discard(key)
         elif type(key) is slice:
@@ -213,11 +217,11 @@ class UnknownContainer(UnknownStore, made_as="unknown"):
             self._change()
 
     def _require(self, *kinds: type) -> None:
-        if self.__class__ not in kinds:
+        if self._kind not in kinds:
             refuse()
 
     def __iadd__(self, other: Any) -> Any:
-        if self.__class__ is tuple:
+        if self._kind is tuple:
             return self + other
         self._require(list, deque)
         self._extend(other)
@@ -225,17 +229,17 @@ class UnknownContainer(UnknownStore, made_as="unknown"):
 
     def __add__(self, other: Any) -> Any:
         self._require(list, tuple)
-        if other.__class__ is not self.__class__:
+        if other.__class__ is not self._kind:
             refuse()
         values = self._opaque.values | opaque_of(copy_described(other)).values
-        return container(Opaque(self.__class__, values=values))
+        return container(Opaque(self._kind, values=values))
 
     # --- methods, each by the name of the real one -----------------------------------------------
 
     def __getattr__(self, name: str) -> Any:
         if name.startswith("__"):
             raise AttributeError(name)
-        real_call(getattr, self.__class__, name)
+        real_call(getattr, self._kind, name)
         if name not in _METHODS:
             refuse()
         return partial(_METHODS[name], self)
@@ -264,8 +268,8 @@ class UnknownContainer(UnknownStore, made_as="unknown"):
 
     def _remove(self, value: object, /) -> None:
         if value not in self:
-            raise deliberate((KeyError if self.__class__ is set else ValueError)(value))
-        if self.__class__ is set:
+            raise deliberate((KeyError if self._kind is set else ValueError)(value))
+        if self._kind is set:
             self._discard(value)
         else:
             self._change()
@@ -289,13 +293,11 @@ class UnknownContainer(UnknownStore, made_as="unknown"):
     def _pop(self, *arguments: Any) -> Any:
         if self._is_dict:
             return self._pop_key(*arguments)
-        if len(arguments) > (self.__class__ is list):
+        if len(arguments) > (self._kind is list):
             refuse()
-        if self.__class__ is set and not self:
+        if self._kind is set and not self:
             raise deliberate(KeyError("pop from an empty set"))
-        value = (
-            Unknown.of(self._opaque.values) if self.__class__ is set else self[(*arguments, -1)[0]]
-        )
+        value = Unknown.of(self._opaque.values) if self._kind is set else self[(*arguments, -1)[0]]
         self._change()
         return value
 
@@ -336,7 +338,7 @@ class UnknownContainer(UnknownStore, made_as="unknown"):
 
 
 def _may_equal(own: UnknownContainer, other: Any) -> bool:
-    if other.__class__ is own.__class__ and not other:
+    if other.__class__ is own._kind and not other:
         return not own
     require_plain_data(own, other)
     return own is other or RUN.guess()
@@ -384,7 +386,9 @@ _METHODS: dict[str, Callable[..., Any]] = {
     **{part: partial(View, part=part) for part in ("keys", "values", "items")},
 }
 
-_REFUSED = (*ORDERINGS, "iter", "len", "reversed", "or", "and", "sub", "xor", "mul")
-_REFUSED += ("radd", "ror", "rand", "rsub", "rxor", "rmul")
+_REFUSED = (
+    *(*ORDERINGS, "iter", "len", "reversed", "or", "and", "sub", "xor", "mul"),
+    *("radd", "ror", "rand", "rsub", "rxor", "rmul"),
+)
 define(UnknownContainer, _REFUSED, lambda _: refuse)
 define(View, (*_REFUSED, "eq", "ne", "getattr"), lambda _: refuse)

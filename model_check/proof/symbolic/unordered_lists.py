@@ -30,7 +30,7 @@ class UnorderedList(ListStore, made_as="unordered"):
     def __class__(self) -> type:
         return self.kind
 
-    items = property(refuse_order)  # type: ignore[assignment]
+    items = property(refuse_order)
     refuse = refuse_order
 
     def __bool__(self) -> bool:

@@ -224,9 +224,9 @@ def _filled(value: Opaque) -> list[Any]:
     if value.kind not in CONTAINERS or not (value.values.is_typed and value.keys.is_typed):
         return []
     keys, values = value.keys.usual_samples(), value.values.usual_samples()
+    make: Any = partial(defaultdict, value.default) if value.kind is defaultdict else value.kind
     if not issubclass(value.kind, dict):
-        return [value.kind([each]) for each in values]
-    make = partial(defaultdict, value.default) if value.kind is defaultdict else value.kind
+        return [make([each]) for each in values]
     return [make({key: each}) for key in keys for each in values]
 
 

@@ -52,6 +52,11 @@ def test_each_model_is_compared_with_python(in_worker):
     assert not untested, " ".join(untested)
 
 
+@pytest.mark.parametrize(("module", "name"), list(functions_of("guarded")))
+def test_correct_code_on_values_that_are_not_followed_raises_on_no_path(in_worker, module, name):
+    assert in_worker(worker.errors, module, name) == []
+
+
 @pytest.mark.parametrize(("module", "name"), list(functions_of(*programs.REFUSED)))
 def test_a_refusal_names_the_line(in_worker, module, name):
     places = in_worker(worker.refused_places, module, name)

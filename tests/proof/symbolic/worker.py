@@ -42,6 +42,11 @@ def compared(module: str, name: str) -> tuple[list[str], list[str]]:
     return refusals, list(comparison.differences())
 
 
+def errors(module: str, name: str) -> list[str]:
+    """The exceptions with which the paths of a function end."""
+    return [repr(path.error) for path in _comparison(module, name).paths if path.error]
+
+
 def refused_places(module: str, name: str) -> list[Place | None]:
     """The lines at which a function of `programs.REFUSED` is refused."""
     return [each.place for each in _comparison(module, name).refusals]

@@ -12,9 +12,10 @@ fails for each model that none of them uses.
 
 import sys
 
-FOLLOWED = ("scalars", "lists", "loops", "objects", "texts", "subsets")
-REFUSED = ("refused", "hidden_state")
+FOLLOWED = ("scalars", "lists", "loops", "objects", "texts", "subsets", "orders", "guarded")
+REFUSED = ("refused", "hidden_state", "refused_values")
 DRAWN = ("of_sequences", "of_mappings", "of_iterators", "of_functions", "of_objects")
 DRAWN += ("of_environment",)
+DRAWN += ("unknowns", "unknown_containers", "codecs")
 if sys.version_info >= (3, 15):
     FOLLOWED += ("newest",)

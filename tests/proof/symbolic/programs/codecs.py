@@ -46,6 +46,20 @@ def round_trips(function: Any, a: int, x: object, vote: int | None) -> object:
     return function([a, x, vote])
 
 
+class Counting:
+    def __init__(self, count: int) -> None:
+        self.count = count
+
+    def __call__(self) -> None:
+        self.count += 1
+
+
+def shallow_copy_of_a_callable(a: int) -> object:
+    original = Counting(a)
+    copy.copy(original)()
+    return original.count
+
+
 def defaults(a: int, role: Role, data: bytes) -> object:
     def default(value: Any) -> object:
         return value.hex() if isinstance(value, bytes) else value.value
