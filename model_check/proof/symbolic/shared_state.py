@@ -33,7 +33,7 @@ class SharedState:
             if type(thing) not in ATOMS and id(thing) not in self._objects:
                 parts = _parts(thing)
                 self._objects[id(thing)] = name, thing, parts
-                has_names = isinstance(thing, ModuleType | type)
+                has_names = issubclass(type(thing), ModuleType | type)
                 waiting += (
                     (f"{name}.{key}" if has_names else name, it) for key, it in parts.items()
                 )
@@ -46,9 +46,11 @@ class SharedState:
         """
         written = {*map(id, RUN.written)}
         for name, thing, old in self._objects.values():
-            own = {id(thing), id(vars(thing))} if isinstance(thing, ModuleType) else {id(thing)}
+            own = (
+                {id(thing), id(vars(thing))} if issubclass(type(thing), ModuleType) else {id(thing)}
+            )
             new = _parts(thing)
-            if isinstance(thing, ModuleType):  # a lazy import gives a name its value later
+            if issubclass(type(thing), ModuleType):  # a lazy import gives a name its value later
                 new = {key: it for key, it in new.items() if key in old}
             if own.isdisjoint(written) and _identities(new) != _identities(old):
                 raise Refused(
@@ -67,7 +69,7 @@ def _is_users_file(file: object) -> bool:
 
 
 def _parts(thing: Any) -> _Parts:
-    if isinstance(thing, ModuleType | type):
+    if issubclass(type(thing), ModuleType | type):
         module = sys.modules.get(thing.__module__) if isinstance(thing, type) else thing
         is_enum = isinstance(thing, type) and issubclass(thing, Enum)  # it keeps each new flag
         return dict(_variables(thing)) if _is_users_file(_file_of(module)) and not is_enum else {}
@@ -85,7 +87,7 @@ def _parts(thing: Any) -> _Parts:
 def _variables(namespace: ModuleType | type) -> Iterator[tuple[str, object]]:
     """Those of a module or a class, but not what Python and an import add to them."""
     for name, value in vars(namespace).items():
-        is_import = isinstance(value, ModuleType) or type(value).__name__ == "lazy_import"
+        is_import = issubclass(type(value), ModuleType) or type(value).__name__ == "lazy_import"
         if not (name.startswith("__") and name.endswith("__")) and not is_import:
             yield name, value
 
