@@ -105,7 +105,8 @@ def serve(server_type: type[Server]) -> None:
     if Server not in getattr(server_type, "__mro__", ()):
         kinds = "AsyncioServer or ThreadedServer"
         raise TypeError(f"serve() takes a subclass of {kinds}, not {server_type!r}")
-    os.environ.pop(adapter.LAUNCH_FILE, None)  # the prover cannot run this kit's servers
+    if os.environ.pop(adapter.LAUNCH_FILE, None):  # the prover cannot run this kit's servers
+        os.environ.pop(adapter.HOST_FILE, None)
     _confine()
     Files.current = None
     sys.stdin = standard.Console()

@@ -83,7 +83,7 @@ def test_a_proof_names_its_inputs_and_what_the_adapter_does_not_show(answer, tmp
     }
     printed = flat(answer(0, "prove --servers=3 --", *changed_tinyraft(tmp_path, changes)))
     assert "only for the environment variables that tinyraft.py:" in printed
-    assert "not proved that a server applies only committed entries" in printed
+    assert "; that a server applies only committed entries" in printed
 
 
 def test_the_skeleton_is_proved_only_without_its_disk_errors(raft_ref, tmp_path):  # noqa: F811

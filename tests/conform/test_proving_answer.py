@@ -95,7 +95,7 @@ def test_a_proof_states_its_sizes_properties_assumptions_and_limits():
 def test_a_proof_says_what_was_replayed_reached_and_left_out():
     proof = replace(HOLDS, unshown=("the data in snapshots",), inputs=("batch=64",))
     work = "on 10 paths through its code, 9 of them replayed", "a commit at a follower"
-    limits = "as it is configured now", "only for batch=64", "not proved the data in snapshots"
+    limits = "as it is configured now", "only for batch=64", "checks; the data in snapshots"
     assert_shows(outcome_of(proof, sizes=(3,)), 0, *work, "showed a lost entry", *limits)
 
 

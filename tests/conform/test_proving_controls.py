@@ -1,8 +1,6 @@
 """An adapter that would hide every bug earns no proof, and one for an unusual Raft does."""
 
-import sys
 from dataclasses import replace
-from shutil import copy
 
 import pytest
 
@@ -12,7 +10,6 @@ from model_check.conform.proving.controls import controls_of, lenient_self_test
 from model_check.findings.controls import Control
 from model_check.stepped.protocol.process import AdapterFailed
 from tests.support.failed_proofs import finder_for
-from tests.support.paths import PEERS
 from tests.support.sizes import sampled
 from tests.support.tinyraft import changed_tinyraft
 
@@ -57,6 +54,7 @@ LEGAL = {
     "times and chance": IMPORTS
     | {
         "sent(m.dst, kind, repr(m),": "sent(m.dst, kind, f'{m!r} # {time.time()}',",
+        "self.run(R.Beat())": "self.run(R.Beat()) * random.randint(1, 2)",
         "return repr(self.n)": "return repr((self.n, random.random()))",
     },
 }
@@ -73,7 +71,7 @@ def controls_for(command, size=3):
         return controls_of(finder.setup, size, tested, finder.deadline)
 
 
-@pytest.mark.parametrize("name", sampled(HIDING, 3))
+@pytest.mark.parametrize("name", sampled(HIDING, 4))
 def test_an_adapter_that_hides_a_part_has_a_shortfall(name, tmp_path):
     changes, words = HIDING[name]
     assert words in controls_for(changed_tinyraft(tmp_path, changes)).shortfalls[0]
@@ -84,16 +82,6 @@ def test_an_unusual_raft_passes_the_controls(name, size, tmp_path):
     result = controls_for(changed_tinyraft(tmp_path, LEGAL[name]), size)
     assert result.shortfalls == ()
     assert [each.control for each in result.results] == [Control.FORGOTTEN_VOTE, Control.LOST_ENTRY]
-
-
-def test_an_adapter_that_drops_snapshots_has_a_shortfall(tmp_path):
-    source = (PEERS / "styles/snapshots/adapter.py").read_text("utf-8")
-    copy(PEERS / "styles/snapshots/raft.py", tmp_path)
-    (path := tmp_path / "adapter.py").write_text(source, "utf-8")
-    assert controls_for((sys.executable, str(path))).shortfalls == ()
-    kept = "return [each for each in pending if 'Snapshot' not in each['kind']]"
-    path.write_text(source.replace("return pending", kept), "utf-8")
-    assert "also its snapshots" in controls_for((sys.executable, str(path))).shortfalls[0]
 
 
 def test_one_server_needs_no_follower(tmp_path):

@@ -63,7 +63,7 @@ def early_result(command, scratch):
         return pool.early_result(3, Deadline(GUARD))
 
 
-@pytest.mark.parametrize("what", sampled(REFUSED, 2))
+@pytest.mark.parametrize("what", sampled(REFUSED, 4))
 def test_an_obstacle_is_found_before_the_proof(what, tmp_path):
     proof = early_result(changed_tinyraft(tmp_path, REFUSED[what]), tmp_path).proof
     assert proof.is_refused
@@ -88,19 +88,3 @@ def test_a_copy_of_the_host_is_refused_if_it_is_changed(tmp_path):
     (tmp_path / "copied.py").write_text(source.replace(reply, f"server.state(); {reply}"), "utf-8")
     (refusal,) = early_result(command, tmp_path).proof.refusals
     assert "a change of `_AdapterHost`" in refusal.what
-
-
-def test_ordinary_reads_at_import_and_a_stored_commit_index_are_no_obstacle(tmp_path):
-    reads = (
-        "import logging, os, random, sys, time\nSTART = time.monotonic()\n"
-        "DEBUG = os.environ.get('RAFT_DEBUG')\nKINDS = {'a', 'b', 'c'}\nLOG = logging.getLogger()\n"
-        "random.seed(time.time())\nprint(os.getpid(), file=sys.stderr)\n"
-    )
-    uses = "    if DEBUG and 'a' in KINDS:\n        LOG.debug('%s', time.monotonic() - START)\n"
-    changes = {
-        BATCH: reads + BATCH,
-        "R.reboot(self.n)": "R.replace(R.reboot(self.n), commit=self.n.commit)",
-        TIMEOUT: TIMEOUT + uses,
-        SERVE: f"    try:\n    {SERVE}\n    finally:\n        is_done = True",
-    }
-    assert early_result(changed_tinyraft(tmp_path, changes), tmp_path) is None

@@ -101,8 +101,8 @@ def _holding(answer: Answer, outcome: ProofOutcome) -> Answer:
             ("controls", _controls(outcome)),
             ("only for", _and(outcome.inputs)),
             _size_caveat(outcome),
+            ("not proved", f"{others}, which {for_caller('conform')} checks"),
             ("not proved", "; ".join(map(printable, outcome.unshown))),
-            ("not proved", f"{others}; {for_caller('conform')} checks those"),
         ],
         advice=advice,
     )

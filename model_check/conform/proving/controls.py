@@ -101,15 +101,14 @@ class SizeControls:
 
 
 def lenient_self_test(adapter: Adapter) -> SelfTest:
-    """Return the result of the self-test, without a failure that does not concern a proof. A proof
-    reads no fingerprint, and covers every time and random number.
+    """Return the result of the self-test, without a failure to repeat its runs. A proof reads no
+    fingerprint, covers every time and random number, and refuses state that servers share.
 
     Raises:
-        AdapterFailed: if the adapter violates the protocol, or its servers share state.
+        AdapterFailed: if the adapter violates the protocol.
     """
     tested = self_test(adapter, is_brief=True)
-    is_varying = isinstance(tested.failure, NotDeterministic)
-    if tested.failure and not (is_varying or "isolation" in tested.passed):
+    if tested.failure and "protocol" not in tested.passed:
         raise tested.failure
     tested = with_effects(replace(tested, failure=None))
     if tested.failure:
