@@ -21,7 +21,7 @@ without being followed is refused.
   `loops` with `loop_heads` to summarise a loop of unknown length.
 - `calls` decides what a call runs. `classes` redirects the calls that Python makes itself.
 - `library` lists the models of Python's library. They are in `built_ins`, `operations`, `texts`,
-  `copies`, `loggers` and `methods`; and in `python_models`, `python_iterators`, `python_objects`
-  and `python_containers`, with their `primitives`.
+  `copies`, `loggers` and `methods`; and in `python_models`, `python_iterators`, `python_sorting`,
+  `python_objects` and `python_containers`, with their `primitives`.
 - `concrete` makes plain values from a solver's example, and compares them with a description.
 """

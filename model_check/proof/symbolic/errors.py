@@ -48,10 +48,15 @@ def real_call[T](function: Callable[..., T], /, *arguments: Any, **keywords: Any
     return function(*arguments, **keywords)
 
 
-def accepted[E: BaseException](error: E) -> E:
-    """An exception that rewritten code raises."""
-    vars(error)[_ACCEPTED] = True
+def accepted[E: BaseException](error: E, raiser: CodeType | None = None) -> E:
+    """An exception that counts. ``raiser`` is the rewritten code whose ``raise`` it comes from."""
+    vars(error).setdefault(_ACCEPTED, raiser is not None and _is_users(raiser))
     return error
+
+
+def has_real_arguments(error: BaseException) -> bool:
+    """Whether the ``args`` of an exception are those of Python's. A model has its own messages."""
+    return type(error) is KeyError or bool(vars(error).get(_ACCEPTED, True))
 
 
 def require_genuine(error: BaseException, *, is_in_model: bool = False) -> None:
@@ -102,7 +107,8 @@ def _is_about_a_stand_in(error: BaseException) -> bool:
     if not isinstance(error, TypeError | AttributeError):
         return False
     text = _text(error)
-    if isinstance(error, TypeError) and not _NAMES_ITS_CAUSE.search(text):
+    is_vague = not _NAMES_ITS_CAUSE.search(text) or "__hash__ method" in text
+    if isinstance(error, TypeError) and is_vague:
         return True
     names_own_class = not _own_classes().isdisjoint(re.findall(r"\w+", text))
     return names_own_class and not _OPERATOR_ON_NONE.match(text)

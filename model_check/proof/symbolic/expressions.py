@@ -7,7 +7,7 @@ from typing import Any
 
 from model_check.proof.symbolic.hooks import NAME
 from model_check.proof.symbolic.operations import names_of_stand_ins
-from model_check.proof.symbolic.variables import read, stored_generators
+from model_check.proof.symbolic.variables import is_consumer, read, stored_generators
 
 _Comprehension = ast.ListComp | ast.SetComp | ast.DictComp | ast.GeneratorExp
 _COLLECTED = {ast.ListComp: "list", ast.SetComp: "set", ast.DictComp: "dict"}
@@ -69,8 +69,9 @@ def _keeps_its_variable(node: _Comprehension) -> bool:
     In Python, all of those share that variable; here, each would have its own."""
     inner = list(ast.walk(node))[1:]
     calls = (each for each in inner if isinstance(each, ast.Call))
-    sorting = (each for each in calls if ast.unparse(each.func) in ("max", "min", "sorted"))
-    keys = {it.value for each in sorting for it in each.keywords if it.arg == "key"}
+    keys = {
+        it.value for each in filter(is_consumer, calls) for it in each.keywords if it.arg == "key"
+    }
     later: set[str] = set()
     for each in inner:
         if isinstance(each, ast.Lambda) and each not in keys:
@@ -180,7 +181,13 @@ class ExpressionRewriter:
         is_super = isinstance(node.func, ast.Name) and node.func.id == "super"
         if is_super and not arguments and self._own_name:  # it may now be in an inner function
             arguments = [load("__class__"), load(self._own_name)]
-        function = hook("callee", self.visit(node.func))
+        function = self.visit(node.func)
+        is_lazy = any(type(it) is ast.GeneratorExp for it in node.args[:1])
+        if is_consumer(node) and (
+            is_lazy or any(type(it.value) is ast.Lambda for it in node.keywords)
+        ):
+            function = hook("built_in", function)
+        function = hook("callee", function)
         if any(isinstance(each, ast.Starred) for each in node.args):
             function, arguments = hook_value("call_with_items"), [function, *arguments]
         return ast.Call(function, arguments, [self.visit(each) for each in node.keywords])

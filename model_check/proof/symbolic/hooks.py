@@ -4,7 +4,7 @@ import sys
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from types import FunctionType
+from types import BuiltinFunctionType, FunctionType
 from typing import Any
 
 from model_check.proof.symbolic.branches import Signal
@@ -86,6 +86,7 @@ __all__ = [
 ]
 
 _LOCKS = (threading.Lock, type(threading.RLock()))
+_COLLECTIONS = (dict, frozenset, list, set, tuple)
 NAME = "__symbolic__"
 BREAK = Signal.BREAK
 run = RUN
@@ -121,6 +122,13 @@ def collected(kind: str, elements: Generated) -> Any:
     return getattr(RUN.models, f"to_{kind}")(elements)
 
 
+def built_in(function: Any) -> Any:
+    """A function such as `sum`, of which `variables` expects that it keeps no generator."""
+    if type(function) is not BuiltinFunctionType and function not in _COLLECTIONS:
+        RUN.refuse("a function of your own with the name of a built-in one", "Give it another.")
+    return function
+
+
 def native(iterable: Any) -> Any:
     """The iterable of a loop that Python runs itself."""
     require_restorable(iterable)
@@ -154,7 +162,7 @@ def raised(error: Any) -> Any:
     error = decided(error) if is_stand_in(error) else error
     if isinstance(error, type) and issubclass(error, BaseException):
         error = real_call(callee(error))
-    return accepted(error) if isinstance(error, BaseException) else error
+    return accepted(error, sys._getframe(1).f_code) if isinstance(error, BaseException) else error
 
 
 def context(manager: Any) -> Any:

@@ -65,6 +65,7 @@ def rewrite_imports() -> None:
     _own_module("python_iterators")
     _own_module("python_objects")
     _own_module("python_containers")
+    _own_module("python_sorting")
     RUN.models = _own_module("python_models")
 
     for name in [each for each in sys.modules if each.partition(".")[0] == "raft_ref"]:

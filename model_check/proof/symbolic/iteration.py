@@ -124,6 +124,7 @@ class Generated:
     def __init__(self, producer: Callable[[Body], Any] | None) -> None:
         self.producer = producer
         self.is_exhausted = False
+        self.stays_exhausted = True
         self._ahead: tuple[Snapshot, list[Any]] | None = None
 
     def run(self, body: Body) -> Any:
@@ -141,7 +142,7 @@ class Generated:
             signal = producer(body)
         except StopIteration:  # Python turns it into another error, unless it is the loop's own
             RUN.refuse("a StopIteration in a generator, or in a loop over one", _GIVE_A_DEFAULT)
-        self.is_exhausted = signal is None
+        self.is_exhausted = signal is None and self.stays_exhausted
         return signal
 
     def __iter__(self) -> Generated:

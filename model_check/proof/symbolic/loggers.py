@@ -133,6 +133,7 @@ def logger_models() -> dict[Any, Callable[..., Any]]:
         **{getattr(logging, name): partial(model, logging.root) for name, model in methods.items()},
         **{it: partial(_shared, it) for it in (logging.getLogger, logging.Logger.getChild)},
         **{it: partial(_configure, it) for it in (logging.basicConfig, logging.Logger.setLevel)},
+        logging.Logger.warn: methods["warning"],
         logging.Logger.isEnabledFor: _is_enabled,
         logging.LoggerAdapter: RUN.models.LoggerAdapter,
     }

@@ -9,6 +9,7 @@ from collections import defaultdict, deque
 from collections.abc import Mapping, Set
 from datetime import datetime
 from functools import cache, partial
+from traceback import walk_stack
 from types import FunctionType, MethodType
 from typing import Any, NoReturn
 
@@ -16,7 +17,7 @@ from model_check.proof.interpreter.terms import disjunction
 from model_check.proof.symbolic.arithmetic import note_threshold
 from model_check.proof.symbolic.domains import CONTAINERS, AnyObject
 from model_check.proof.symbolic.encodings import Encoded
-from model_check.proof.symbolic.errors import deliberate, real_call
+from model_check.proof.symbolic.errors import deliberate, has_real_arguments, real_call
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.heap import copy_described, is_constant
 from model_check.proof.symbolic.iteration import (
@@ -42,6 +43,9 @@ _OF_THE_INTERPRETER = frozenset(
     {"__closure__", "__code__", "__globals__", "__func__", "gi_frame", "tb_frame", "loggerDict"}
 )
 """The attributes that lead to rewritten code, or to state that no description has."""
+_OF_MODELS = f"{__package__}.python_"
+_HOOKED = frozenset({"args", "gap", "gap_end", "members", "rows"})
+"""The other attributes that `attribute` checks: those of exceptions, and of `python_containers`."""
 _CONSTRUCTORS = ("__init__", "__post_init__")
 _CACHED_INTEGERS = range(-5, 257)
 """Equal integers in this range are the same object. Of others, Python promises nothing."""
@@ -139,12 +143,24 @@ def attribute(thing: Any, name: str) -> Any:
         RUN.refuse(
             f"the attribute `{name}`", "Pass the value as an argument, or keep it in `self`."
         )
+    if name == "args" and issubclass(kind, BaseException) and not has_real_arguments(thing):
+        RUN.refuse(f"the `args` of this {kind.__name__}", "Tell exceptions apart by their classes.")
+    if kind.__module__.startswith(_OF_MODELS) and _is_internal(thing, name):
+        RUN.refuse(f"`{name}` of a {thing.__class__.__name__}", "It has no such attribute.")
     if name.startswith("__"):
         _require_like_the_real(thing, name)
     if not issubclass(kind, StandIn) or name.startswith("__"):
         return real_call(getattr, thing, name)
     is_modelled = kind is SymbolicList and hasattr(thing.kind, name)
     return getattr(thing, name) if is_modelled else thing.__getattr__(name)
+
+
+def _is_internal(model: object, name: str) -> bool:
+    """Whether the user's code asks for an attribute that only the model of an object has."""
+    callers = (frame.f_code.co_filename for frame, _ in walk_stack(sys._getframe(1)))
+    is_of_model = next(filter(RUN.files.__contains__, callers), None) in RUN.own_files
+    is_public = type(model) is RUN.models.LoggerAdapter
+    return name in vars(model) and not (is_of_model or is_public)
 
 
 def _require_like_the_real(thing: Any, name: str) -> None:
@@ -165,7 +181,7 @@ def names_of_stand_ins() -> frozenset[str]:
         *(Unknown, UnknownContainer, UnorderedList, View),
     )
     own = (name for kind in kinds for name in dir(kind) if not name.startswith("__"))
-    return _OF_THE_INTERPRETER.union(own)
+    return _OF_THE_INTERPRETER.union(own, _HOOKED)
 
 
 def is_known_key(value: object) -> bool:

@@ -15,7 +15,7 @@ from model_check.proof.symbolic.descriptions import AnyOrder
 from model_check.proof.symbolic.encodings import convert_text
 from model_check.proof.symbolic.errors import real_call
 from model_check.proof.symbolic.execution import RUN, Interruption, note_traceback
-from model_check.proof.symbolic.iteration import SymbolicRange, opened
+from model_check.proof.symbolic.iteration import Generated, SymbolicRange, opened
 from model_check.proof.symbolic.lists import SymbolicList
 from model_check.proof.symbolic.operations import is_stand_in, item
 from model_check.proof.symbolic.orders import refuse_order
@@ -77,6 +77,17 @@ def is_plainly_ordered(*values: object) -> bool:
 def integer(value: object) -> Any:
     """`operator.index`, which leaves an unknown as it is."""
     return number(index_term(value))
+
+
+def is_generator(value: object) -> bool:
+    """Whether a value stands for a generator."""
+    return type(value) is Generated
+
+
+def for_one_use(iterator: Any) -> Any:
+    """A generator for an iterator that would take further elements if it were asked again."""
+    iterator.stays_exhausted = False
+    return iterator
 
 
 def set_unchecked(thing: object, name: str, value: object) -> None:

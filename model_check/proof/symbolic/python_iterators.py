@@ -41,26 +41,46 @@ def zipped(*iterables: Any, strict: bool = False) -> Iterator[Any]:
         return _columns_of(iterables)
     if not iterables:
         return generated(())
-    first = called(opened, iterables[0])
-    others = [it if primitives.is_indexed(it) else iter(it) for it in iterables[1:]]
-    return _rows_of(first, others, bool(strict))
+    # A generator can only drive a loop. The other columns give an element whenever they are asked.
+    drivers = (place for place, it in enumerate(iterables) if primitives.is_generator(it))
+    place = 0 if strict else next(drivers, 0)
+    before = [_column(each) for each in iterables[:place]]
+    driver = called(opened, iterables[place])
+    after = [_column(each) for each in iterables[place + 1 :]]
+    rows: Iterator[Any] = primitives.for_one_use(_rows_of(before, driver, after, bool(strict)))
+    return rows
 
 
-def _rows_of(first: Iterable[Any], others: list[Any], is_strict: bool) -> Iterator[Any]:
+def _column(values: Any) -> Any:
+    return values if primitives.is_indexed(values) else iter(values)
+
+
+def _rows_of(
+    before: list[Any], driver: Iterable[Any], after: list[Any], is_strict: bool
+) -> Iterator[Any]:
     position = 0
-    for value in first:
-        row: tuple[Any, ...] = (value,)
-        for other in others:
-            element = _element_at(other, position)
-            if element is _END and is_strict:
+    if (head := _row_at(before, position)) is None:
+        return
+    for value in driver:
+        if (tail := _row_at(after, position)) is None:
+            if is_strict:
                 raise ValueError("an argument of zip() is shorter than the first")
-            if element is _END:
-                return
-            row += (element,)
-        yield row
+            return
+        yield *head, value, *tail
         position += 1
-    if is_strict and any(_element_at(other, position) is not _END for other in others):
+        if (head := _row_at(before, position)) is None:
+            return
+    if is_strict and any(_element_at(each, position) is not _END for each in after):
         raise ValueError("an argument of zip() is longer than the first")
+
+
+def _row_at(columns: list[Any], position: int) -> tuple[Any, ...] | None:
+    row: tuple[Any, ...] = ()
+    for column in columns:
+        if (element := _element_at(column, position)) is _END:
+            return None
+        row += (element,)
+    return row
 
 
 def _element_at(values: Any, position: int) -> Any:

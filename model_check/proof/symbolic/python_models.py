@@ -8,7 +8,6 @@ for. It finds the names of the other modules `python_*` here too.
 import functools
 import operator
 import random
-import statistics
 from collections.abc import Callable, Iterable
 from typing import Any
 
@@ -47,6 +46,16 @@ from model_check.proof.symbolic.python_objects import (
     Suppress,
     SystemRandom,
 )
+from model_check.proof.symbolic.python_sorting import (
+    bisection,
+    largest,
+    median,
+    median_high,
+    median_low,
+    smallest,
+    sort,
+    sorted_list,
+)
 
 __all__ = [
     "Count",
@@ -63,6 +72,7 @@ __all__ = [
     "SystemRandom",
     "backwards",
     "backwards_by_index",
+    "bisection",
     "called",
     "chained",
     "dropped_while",
@@ -70,8 +80,16 @@ __all__ = [
     "filtered",
     "flattened",
     "generated",
+    "largest",
     "mapped",
+    "median",
+    "median_high",
+    "median_low",
+    "pairwise",
     "sliced",
+    "smallest",
+    "sort",
+    "sorted_list",
     "taken_while",
     "zipped",
 ]
@@ -276,123 +294,7 @@ def least(*arguments: Any, key: Any = None, default: Any = _NOTHING) -> Any:
     return _extreme(arguments, key, default, is_greatest=False)
 
 
-def bisection(
-    is_right: bool, /, a: Any, x: Any, lo: int = 0, hi: Any = None, *, key: Any = None
-) -> int:
-    """`bisect.bisect_left` and `bisect_right`. A list of unknown length must be in order."""
-
-    def is_after(position: int) -> bool:
-        value = called(primitives.item, a, position)
-        rank = value if key is None else called(key, value)
-        return bool(called(operator.lt, x, rank)) if is_right else not called(operator.lt, rank, x)
-
-    def first_after() -> int:
-        found: int = next_of((each for each in range(low, high) if is_after(each)), max(low, high))
-        if not all_of(is_after(each) for each in range(found, high)):
-            primitives.refuse_sorting()
-        return found
-
-    low = primitives.integer(lo)
-    high = len(a) if hi is None else primitives.integer(hi)
-    if high < 0:
-        primitives.refuse_arguments("bisect")
-    if low < 0:
-        raise ValueError("lo must be non-negative")
-    if primitives.is_known(low, high):
-        return primitives.bisected(is_after, low, high)
-    return primitives.purely(first_after)
-
-
-# --- sorting -------------------------------------------------------------------------------------
-
-
-def sorted_list(values: Iterable[Any], /, *, key: Any = None, reverse: bool = False) -> Any:
-    """`sorted`. A list of unknown length must be in order already."""
-    if key is None and not reverse and (members := primitives.sorted_subset(values)) is not None:
-        return members
-    elements = to_list(values)
-    if not primitives.has_order(elements):
-        return _sorted_members(elements, key, bool(reverse))
-    keys = None if key is None else [called(key, each) for each in elements]
-    if primitives.has_known_length(elements):
-        return called(primitives.in_order, elements, keys, reverse=bool(reverse))
-    pairs = pairwise(elements if keys is None else keys)
-    if not all_of(primitives.is_plainly_ordered(*pair) and pair[0] < pair[1] for pair in pairs):
-        primitives.refuse_sorting()
-    return elements[::-1] if reverse else elements
-
-
-def _sorted_members(elements: Any, key: Any, reverse: bool) -> Any:
-    """`sorted` of a list whose order is not known. That order would decide a tie."""
-    if key is None:
-        keys = members = primitives.in_one_order(elements)
-    else:
-        pairs = primitives.in_one_order([(called(key, each), each) for each in elements])
-        keys, members = [each[0] for each in pairs], [each[1] for each in pairs]
-    if not primitives.has_known_length(members):
-        primitives.refuse_sorting()
-    result = called(primitives.in_order, members, None if key is None else keys, reverse=False)
-    ordered_keys = result if key is None else primitives.in_order(keys, None, reverse=False)
-    primitives.require_no_ties(ordered_keys, are_elements=key is None)
-    return result[::-1] if reverse else result
-
-
-def sort(values: Any, /, *, key: Any = None, reverse: bool = False) -> None:
-    """`list.sort`. The list is empty while that runs, and may be partly sorted after an error."""
-    elements = values.copy()
-    values.clear()
-    result = primitives.without_exception(lambda: sorted_list(elements, key=key, reverse=reverse))
-    if values:
-        primitives.refuse_changed_list()
-    values.extend(result)
-
-
-def largest(n: int, iterable: Iterable[Any]) -> Any:
-    """`heapq.nlargest` of integers."""
-    return _sorted_integers(iterable)[::-1][:n] if primitives.integer(n) > 0 else _none_of(iterable)
-
-
-def smallest(n: int, iterable: Iterable[Any]) -> Any:
-    """`heapq.nsmallest` of integers."""
-    return _sorted_integers(iterable)[:n] if primitives.integer(n) > 0 else _none_of(iterable)
-
-
-def _sorted_integers(values: Iterable[Any]) -> Any:
-    elements = to_list(values)
-    if not all_of(isinstance(each, int) and not isinstance(each, bool) for each in elements):
-        primitives.refuse_arguments("heapq")
-    return sorted_list(elements)
-
-
-def _none_of(values: Iterable[Any]) -> list[Any]:
-    primitives.opened(values)
-    return []
-
-
-def _sample(data: Iterable[Any]) -> Any:
-    ordered = sorted_list(data)
-    if not ordered:
-        raise statistics.StatisticsError("no median for empty data")
-    return ordered
-
-
-def median_low(data: Iterable[Any]) -> Any:
-    """`statistics.median_low`."""
-    ordered = _sample(data)
-    return ordered[(len(ordered) - 1) // 2]
-
-
-def median_high(data: Iterable[Any]) -> Any:
-    """`statistics.median_high`."""
-    ordered = _sample(data)
-    return ordered[len(ordered) // 2]
-
-
-def median(data: Iterable[Any]) -> Any:
-    """`statistics.median`."""
-    ordered = _sample(data)
-    middle = len(ordered) // 2
-    return ordered[middle] if len(ordered) % 2 else (ordered[middle - 1] + ordered[middle]) / 2
+# --- chance ---------------------------------------------------------------------------------------
 
 
 def shuffle(values: Any) -> None:

@@ -61,7 +61,7 @@ class SharedState:
 
 
 def _file_of(module: object) -> object:
-    return vars(module).get("__file__") if isinstance(module, ModuleType) else None
+    return vars(module).get("__file__") if issubclass(type(module), ModuleType) else None
 
 
 def _is_users_file(file: object) -> bool:

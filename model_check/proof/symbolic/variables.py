@@ -10,8 +10,8 @@ from collections.abc import Iterable, Iterator
 _COMPREHENSIONS = (ast.ListComp, ast.SetComp, ast.DictComp, ast.GeneratorExp)
 _SCOPES = (ast.FunctionDef, ast.AsyncFunctionDef, ast.Lambda, ast.ClassDef)
 _CONSUMERS = frozenset(
-    {"all", "any", "dict", "frozenset", "join", "list", "max", "min", "next", "set", "sorted"}
-    | {"sum", "tuple"}
+    {"all", "any", "dict", "frozenset", "list", "max", "min", "next", "set", "sorted", "sum"}
+    | {"tuple"}
 )
 _JUMPS = (ast.Return, ast.Raise, ast.Break, ast.Continue)
 
@@ -79,13 +79,20 @@ def captured(block: list[ast.stmt]) -> set[str]:
     return set().union(*map(read, functions), *map(read, generators))
 
 
+def is_consumer(call: ast.Call) -> bool:
+    """Whether a call is, by its name, of a built-in function that keeps none of its arguments."""
+    if isinstance(call.func, ast.Attribute):
+        return call.func.attr == "join" and isinstance(call.func.value, ast.Constant)
+    return isinstance(call.func, ast.Name) and call.func.id in _CONSUMERS
+
+
 def stored_generators(nodes: list[ast.AST]) -> Iterator[ast.GeneratorExp]:
     """The generator expressions among some nodes that may not be consumed where they stand."""
     consumed: set[ast.AST] = set()
     for node in nodes:
         match node:
-            case ast.Call(func=ast.Name(id=name) | ast.Attribute(attr="join" as name)):
-                consumed.update(node.args[:1] if name in _CONSUMERS else ())
+            case ast.Call() if is_consumer(node):
+                consumed.update(node.args[:1])
             case ast.For(iter=source) | ast.Starred(value=source):
                 consumed.add(source)
             case _:

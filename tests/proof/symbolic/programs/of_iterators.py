@@ -76,6 +76,16 @@ def zipping(xs: list[int], ys: list[int], s: str, i: int) -> object:
     return rows, calls, counted, next(numbers), list(zip(*[], strict=False))
 
 
+def zipping_with_a_later_generator(xs: list[int], ys: list[int], i: int) -> object:
+    calls: list[object] = []
+    numbers = itertools.count(i)
+    return _first(calls, zip(numbers, ys, _noted(calls, xs), ys, strict=False), 9), next(numbers)
+
+
+def numbered_part_of_unknown_length(a: int, log: Log) -> object:
+    return list(zip(itertools.count(a), itertools.islice(log, 2)))
+
+
 def zipping_sees_a_change(xs: list[int], ys: list[int]) -> object:
     return [(one, other, ys.pop()) for one, other in zip(xs, ys, strict=False)]
 

@@ -58,6 +58,7 @@ def logging_calls(logger: Any, i: int) -> object:
 def loggers(i: int, s: str) -> object:
     child = logging.getLogger(__name__).getChild("child")
     adapter = logging.LoggerAdapter(child, {"name" if i % 2 else s: i})
+    child.warn(s)
     return child.isEnabledFor(10 * i), attempt(adapter.debug, s), attempt(adapter.error, s)
 
 

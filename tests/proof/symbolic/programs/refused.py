@@ -326,6 +326,43 @@ def bisection_of_a_list_that_may_be_out_of_order(a: int, log: Log) -> object:
     return bisect.bisect_left(log, a, key=lambda it: it.term)  # refused
 
 
+def zip_that_is_used_again() -> object:
+    pairs = zip(itertools.count(), "x", strict=False)
+    return list(pairs), list(pairs)  # refused
+
+
+def message_of_a_model(log: Log) -> object:
+    try:
+        return log.pop()
+    except IndexError as error:
+        return error.args  # refused
+
+
+def attribute_of_a_model(indexed: dict[int, Record]) -> object:
+    return getattr(indexed, "gap", None)  # refused
+
+
+def function_that_hides_a_built_in_one(a: int) -> object:
+    def sum(values: object) -> object:  # noqa: A001
+        return values
+
+    return [sum(term + it for it in (0, 1)) for term in (a, a + 1)]  # refused
+
+
+class _Numbered:
+    def __init__(self, number: int) -> None:
+        self.number = number
+
+    def __hash__(self) -> int:
+        return self.number
+
+
+def hash_that_is_unknown(a: int) -> object:
+    with contextlib.suppress(TypeError):
+        return len({_Numbered(a)})  # refused
+    return None
+
+
 def _failure_of_the_prover(a: int) -> object:
     return a * 10**5000 > 0  # refused
 
