@@ -128,7 +128,7 @@ def _called_by_python(kind: type) -> Iterator[object]:
             yield from (member.fget, member.fset, member.fdel)
         elif isinstance(member, cached_property):
             yield member.func
-        elif name.startswith("__") and name.endswith("__"):
+        elif name.startswith("__") and name.endswith("__") and name != "__doc__":
             is_wrapped = isinstance(member, staticmethod | classmethod)
             yield member.__func__ if is_wrapped else member
 
@@ -147,7 +147,8 @@ def _is_followed(function: Any) -> bool:
         return True
     if "__wrapped__" in vars(function):
         return home in _WRITING_METHODS and _is_followed(vars(function)["__wrapped__"])
-    return home in _WRITING_METHODS or is_generated(function)
+    is_of_attrs = code.co_filename.startswith("<attrs generated")
+    return home in _WRITING_METHODS or is_generated(function) or is_of_attrs
 
 
 def is_generated(function: Any) -> bool:
