@@ -27,7 +27,7 @@ from model_check.proof.prove import ProofResult
 from model_check.proof.report import ProveReport, prove_report
 from model_check.proof.variant import PROPERTIES, prove_rules
 from model_check.proof.variants.additions import added_classes
-from model_check.proof.variants.search import violation_in
+from model_check.proof.variants.search import SmallSearch, small_search
 from model_check.raft.bounds import Bounds
 from model_check.raft.setup import Setup
 from model_check.support.deadline import Deadline, enforced
@@ -43,17 +43,22 @@ def refutation(
     subject: ProofSubject, sizes: Sequence[int], deadline: Deadline, seed: int
 ) -> Answer | None:
     """Return the answer if a small ``raft-ref check`` of a variant, with these ``sizes``, finds a
-    violation or is stopped. Return None if the proof may begin."""
+    violation, is stopped, or shows that a proof would say nothing; otherwise None."""
     if not (subject.declares_variant or added_classes(subject)):
         return None
-    found = None
+    found = SmallSearch()
     with deadline.interruptible(), enforced(deadline), live_status("searching short runs"):
-        found = violation_in(subject.named_core, sizes, deadline, seed)
-    if found and found.counterexample:
-        return violating_run_answer(found.setup, found.counterexample)
+        found = small_search(subject.named_core, sizes, deadline, seed)
+    if found.violation and found.violation.counterexample:
+        return violating_run_answer(found.violation.setup, found.violation.counterexample)
+    undecided = f"{subject.title} is neither proved nor refuted"
     if deadline.ended:
-        why = f"{subject.title} is neither proved nor refuted: stopped by {deadline.ended}"
+        why = f"{undecided}: stopped by {deadline.ended}"
         return Answer(verdict="unknown", headline=why, advice=advice_after_stop(deadline.ended, ""))
+    # The proof of such a variant has no features either, so it would be one of the plain core.
+    if not found.has_called_mutant and added_classes(subject):
+        why = f"{undecided}: without features, the core never calls {subject.mutant}"
+        return Answer(verdict="unknown", headline=why, advice="raft-ref check tests the features")
     return None
 
 

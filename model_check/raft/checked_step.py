@@ -45,7 +45,8 @@ def checked_step(
     result = _result(step, config, state, event)
     if not isinstance(result, Transition) or not isinstance(result.state, NodeState):
         raise StepError(f"step must return a raft_ref.Transition of a NodeState, not {result!r}")
-    for output in result.outputs:
+    outputs: list[Any] = [*result.outputs]  # a generator can be read only once
+    for output in outputs:
         if isinstance(output, Message):
             name = type(output).__name__
             raise StepError(f"step must put out Send({name}(...)), not the message itself")
@@ -63,7 +64,6 @@ def checked_step(
         )
     if (first := additions.variant.initial) is not None:
         _require_classes(first, result.state, event)
-    outputs: list[Any] = [*result.outputs]
     for place, output in enumerate(outputs):
         sent: Any = output.message if isinstance(output, Send) else None
         if isinstance(output, Send) and not isinstance(sent, Message):

@@ -10,6 +10,7 @@ import linecache
 import site
 import sys
 import sysconfig
+import types
 from collections import deque
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
@@ -89,7 +90,15 @@ def _values_of(module: Globals) -> Iterator[object]:
     for name, value in [*module.items()]:
         is_submodule = value is sys.modules.get(f"{module.get('__name__')}.{name}")
         if not (is_submodule or name.startswith("__")):
-            yield value
+            yield _resolved(value)
+
+
+def _resolved(value: Any) -> object:
+    """``value``, or what it stands for if it is a ``lazy import`` of Python 3.15."""
+    if type(value) is getattr(types, "LazyImportType", None):
+        with suppress(ImportError):  # then no step can use it either
+            return value.resolve()
+    return value
 
 
 def _imported_by(module: Globals) -> Iterator[ModuleType]:

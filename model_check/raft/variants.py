@@ -45,7 +45,7 @@ def find_variant(
     """
     modules = [] if named is None else [named]
     declaring = [module for each in DECLARATIONS for module in each.modules[:1]]
-    packages = [place, *(str(each.get("__name__")) for each in declaring)]
+    packages = [place, *(str(each.get("__name__")) for each in (*modules, *declaring))]
     code = own_code([*modules, *functions], packages)
     if given is None:
         given = _bound_in(named or {}) or _of_definitions(functions, code) or NO_ADDITIONS.variant

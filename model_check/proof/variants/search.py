@@ -7,6 +7,7 @@ safe variant may break some that no proof needs.
 
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
+from typing import NamedTuple
 
 from model_check.findings.stall import PROGRESS
 from model_check.kernel.contracts import ContractError
@@ -28,11 +29,18 @@ USUAL_SIZES = 3, 5
 """The sizes that are searched for a proof about all sizes."""
 
 
-def violation_in(
+class SmallSearch(NamedTuple):
+    """The result of the search."""
+
+    violation: CheckResult | None = None
+    has_called_mutant: bool = True
+    """False if the code is a mutant, and no step has called it."""
+
+
+def small_search(
     named: NamedCore, sizes: Sequence[int], deadline: Deadline, seed: int
-) -> CheckResult | None:
-    """A run of one of these ``sizes``, without features, that violates a property; None if the
-    search has found none, or ``deadline`` has ended it.
+) -> SmallSearch:
+    """Search clusters of these ``sizes``, without features, for a run that violates a property.
 
     Raises:
         ContractError: if ``raft-ref check`` cannot take the code.
@@ -40,7 +48,8 @@ def violation_in(
     space = Setup(bounds=Bounds(), ignored=frozenset({*RULES_BY_ID, PROGRESS}))
     subject = CoreSubject(named.core, named.mutant, excluded=ALL_FEATURES, seed=seed, space=space)
     results = _results(subject, sizes or USUAL_SIZES, deadline)
-    return next((it.counterexample for result in results for it in result.findings), None)
+    found = next((it.counterexample for result in results for it in result.findings), None)
+    return SmallSearch(found, has_called_mutant=not any(subject.shortfalls()))
 
 
 def _results(

@@ -140,7 +140,7 @@ class VariantServer(AdapterServer):
         return applied
 
     def restored(self) -> Json | None:
-        """The snapshot that the last step has loaded."""
+        """The latest snapshot that the last step has loaded."""
         restored, self._restored = self._restored, None
         return restored
 
@@ -166,7 +166,8 @@ class VariantServer(AdapterServer):
 
     def _transition(self, event: object) -> Any:
         config = Config(id=self._id, servers=self._servers, max_entries_per_append=self._batch)
-        transition = VariantServer.step(config, self._state, event)
+        result = VariantServer.step(config, self._state, event)
+        transition = Transition(result.state, tuple(result.outputs))  # they may be a generator
         if self.has_own_entries:
             VariantServer.require_copies(self._state, event, transition)
         return transition
@@ -180,7 +181,8 @@ class VariantServer(AdapterServer):
             if isinstance(each, Apply)
         ]
         for each in [each for each in outputs if isinstance(each, Restore)]:
-            self._restored = {"index": each.index, "term": each.term}
+            if self._restored is None or each.index > self._restored["index"]:
+                self._restored = {"index": each.index, "term": each.term}
         return [self._sent(each.message) for each in outputs if isinstance(each, Send)]
 
     def _sent(self, message: Any) -> Json:

@@ -8,6 +8,7 @@ from model_check.cli.main import run
 from model_check.proof.core.answer import own_property_rows
 from model_check.proof.core.prove import prove_core
 from model_check.proof.core.subject import ProofSubject
+from model_check.proof.variants import search
 from model_check.proof.variants.additions import added_classes, knows_only_figure_2
 
 HERE = Path(__file__).parent
@@ -76,3 +77,29 @@ def test_no_part_of_a_declaration_is_ignored(tmp_path, capsys, command, declared
 def test_a_core_that_names_no_feature_knows_only_figure_2(tmp_path, imported, result, expected):
     (tmp_path / "mine.py").write_text(f"{imported}\ndef step(c, s, e):\n    return {result}\n")
     assert knows_only_figure_2(ProofSubject(core=f"{tmp_path / 'mine.py'}:step")) is expected
+
+
+@pytest.mark.parametrize(
+    "source",
+    [
+        "class Outer:\n    class Hidden(NodeState): pass",
+        "def made():\n    class Hidden(NodeState): pass\n    return lambda: Hidden\nmake = made()",
+        "FIRST = {1: [type('Hidden', (NodeState,), {})()]}",
+    ],
+)
+def test_a_class_without_a_global_name_is_an_addition(tmp_path, source):
+    (tmp_path / "mine.py").write_text(f"from raft_ref import NodeState, step\n{source}\n")
+    assert added_classes(ProofSubject(core=f"{tmp_path / 'mine.py'}:step")) == ["Hidden"]
+
+
+@pytest.mark.expensive
+def test_a_variant_of_a_feature_that_is_off_is_not_proved(tmp_path, capsys, monkeypatch):
+    monkeypatch.setattr(search, "RANDOM_STEPS", 100)
+    monkeypatch.setattr(search, "MOST_STATES", 10)
+    (path := tmp_path / "mine.py").write_text(
+        "from raft_ref import NodeState\n"
+        "class Mine(NodeState): pass\n"
+        "def handle_compact(config, state, event): return 1 / 0\n"
+    )
+    assert run(["prove", "core", f"--mutant={path}:handle_compact"]) == 4
+    assert "never calls" in " ".join(capsys.readouterr().out.split())

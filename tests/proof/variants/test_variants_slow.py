@@ -7,6 +7,7 @@ import pytest
 
 from model_check.cli.main import run
 from model_check.conform.after_proof import runs
+from model_check.proof.variants.search import SmallSearch
 from tests.support.answers import flat
 
 pytestmark = pytest.mark.slow("proofs")
@@ -20,7 +21,7 @@ def beside_the_variants(monkeypatch):
 @pytest.fixture
 def no_search(monkeypatch):
     """Leave out the small check, which would find the bug before the proof does."""
-    monkeypatch.setattr("model_check.cli.prove_variant.violation_in", lambda *_: None)
+    monkeypatch.setattr("model_check.cli.prove_variant.small_search", lambda *_: SmallSearch())
 
 
 @pytest.mark.parametrize(
