@@ -38,6 +38,7 @@ from model_check.proof.interpreter.terms import (
 )
 from model_check.proof.interpreter.values import (
     OutsideSubset,
+    SequencePart,
     Stretch,
     SymChoice,
     SymConstant,
@@ -48,6 +49,7 @@ from model_check.proof.interpreter.values import (
     SymSet,
     SymText,
     SymValue,
+    children,
     sequence,
     tuple_of,
 )
@@ -91,7 +93,19 @@ def equal(one: SymValue, other: SymValue) -> Sym:
     one, other = as_tuple(one), as_tuple(other)
     if _family(one) is not _family(other):
         return FALSE
-    return TRUE if one is other else _equal_in_family(one, other)
+    if one is not other:
+        return _equal_in_family(one, other)
+    _require_reflexive(one)
+    return TRUE
+
+
+def _require_reflexive(value: SymValue | SequencePart) -> None:
+    """Refuse a value unless all its parts equal themselves. One symbolic value may stand for
+    several objects, such as the elements of a comprehension, which Python compares part by part."""
+    for each in children(value):
+        if not isinstance(each, SymChoice | SequencePart):
+            _family(as_tuple(each))
+        _require_reflexive(each)
 
 
 def _equal_in_family(one: SymValue, other: Any) -> Sym:

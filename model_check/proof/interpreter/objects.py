@@ -220,7 +220,12 @@ def special(machine: SymbolicMachine, owner: SymValue, name: str, *values: SymVa
         raise PythonRaises(TypeError)
     if not isinstance(owner, SymObject) or _declared(owner.kind, name) is MISSING:
         raise OutsideSubset(f"{name} of {described(owner)}")
-    return machine.call(member_of(machine, owner, name), *values)
+    store = machine.store
+    result = machine.call(member_of(machine, owner, name), *values)
+    # How often Python calls such a method depends on its version, and on the code around.
+    if any(machine.store[cell] is not value for cell, value in store.items()):
+        raise OutsideSubset(f"{name} of {described(owner)}, which changes something")
+    return result
 
 
 def answer_of(machine: SymbolicMachine, owner: SymObject, name: str, *values: SymValue) -> SymValue:
