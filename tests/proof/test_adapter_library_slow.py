@@ -9,6 +9,7 @@ pytestmark = pytest.mark.slow("prover")
 BATCH = "BATCH = 16\n"
 IMPORTS = "import collections, itertools, logging, threading, types\n"
 PUSH = "    upto = m.after + len(m.recs)\n"
+FORGET = "n = replace(n, vote=None)"
 
 
 def after_a_long_log(*lines):
@@ -19,13 +20,13 @@ def after_a_long_log(*lines):
 
 
 def test_a_bug_after_a_removal_from_a_deque_is_seen(tmp_path):
-    lines = "collections.deque(sorted(n.cluster)).remove(n.me)", "n.vote = None"
+    lines = "collections.deque(sorted(n.cluster)).remove(n.me)", FORGET
     proof = proof_of_tinyraft(tmp_path, after_a_long_log(*lines))
     assert "VOTE-ONCE" in [each.rule for each in proof.failed]
 
 
 def test_a_bug_after_a_failure_of_the_prover_is_not_proved(tmp_path):
-    lines = "(each for each in n.log).close()", "n.vote = None"
+    lines = "(each for each in n.log).close()", FORGET
     (refusal,) = proof_of_tinyraft(tmp_path, after_a_long_log(*lines)).refusals
     assert "close()" in source_of(refusal.line)
 

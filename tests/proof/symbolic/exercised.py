@@ -18,7 +18,13 @@ from model_check.proof.symbolic.iteration import Generated, SymbolicRange
 from model_check.proof.symbolic.lists import SymbolicList
 from model_check.proof.symbolic.operations import is_stand_in
 from model_check.proof.symbolic.subsets import SymbolicSubset
+from model_check.proof.symbolic.unknown_containers import UnknownContainer, View
+from model_check.proof.symbolic.unordered_lists import UnorderedList
 
+_STAND_INS = (
+    *(Generated, SymbolicList, SymbolicRange, SymbolicSubset),
+    *(UnknownContainer, UnorderedList, View),
+)
 _TOOL = 3
 _used: set[str] = set()
 
@@ -46,7 +52,7 @@ def _methods() -> dict[CodeType, str]:
     ]
     return {
         method.__code__: f"{kind.__name__}.{name}"
-        for kind in (SymbolicList, SymbolicRange, SymbolicSubset, Generated, *rewritten)
+        for kind in (*_STAND_INS, *rewritten)
         for name, method in vars(kind).items()
         if type(method) is FunctionType and _is_modelled(name, method)
     }

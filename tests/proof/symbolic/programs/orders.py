@@ -49,3 +49,12 @@ def text_of_a_set() -> object:
 
 def one_member(votes: set[int]) -> object:
     return (next(iter(votes)), votes.pop()) if len(votes) == 1 else None
+
+
+def whole_slices(a: int) -> object:
+    peers = [peer + a for peer in _PEERS]
+    copy, emptied = peers[:], [0] + peers  # noqa: RUF005
+    found = bool(peers), sorted(emptied)
+    peers[:] = [a]
+    del emptied[:]
+    return found, sorted(copy), peers, emptied

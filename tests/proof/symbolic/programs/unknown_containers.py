@@ -87,3 +87,13 @@ def copies(function: Any, table: dict[str, str], line: str) -> object:
     other = function(table)
     table.pop(line, None)
     return other, line in other, other == table
+
+
+def concatenation(history: list[float], f: float) -> object:
+    longer = history + [f]  # noqa: RUF005
+    history += [f]
+    return longer, history != []
+
+
+def questions_to_a_view(table: dict[str, str], s: str) -> object:
+    return bool(table.values()), s in table.keys()  # noqa: SIM118
