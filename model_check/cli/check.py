@@ -17,6 +17,7 @@ import click
 from model_check.adequacy import OF_SEARCH
 from model_check.cli.answers import give_answer
 from model_check.cli.check_replay import export_run
+from model_check.cli.check_rules import doubt_about_rules
 from model_check.cli.command import LongCommand
 from model_check.cli.github import github_option
 from model_check.cli.options.budget import BudgetOptions, deadline_of
@@ -228,7 +229,8 @@ def check_command(options: CheckOptions, /) -> int:
 
     Exit codes: 0 all properties hold within the bounds, 1 one is violated, 2 usage error or a
     checkpoint that cannot be used, 4 inconclusive: stopped by a limit or by Ctrl-C, a main
-    property was not tested, or a feature or the function of --mutant was never used.
+    property was not tested, a feature or the function of --mutant was never used, or a rule that
+    your variant replaces is not proved safe.
     """
     if options.without is not None:
         refuse(given("mutant", "core"), "does not go with --without")
@@ -303,6 +305,11 @@ def _explore(options: CheckOptions, setup: Setup, budget: Budget) -> CheckResult
 def _conclude(result: CheckResult, options: CheckOptions) -> int:
     """Write all outputs for an exploration that ends the check, and return the exit code."""
     _downgrade_if_untested(result, options.allow_untested)
+    if result.exploration.verdict == "holds":
+        deadline = deadline_of(options.budget.max_seconds)
+        if doubt := doubt_about_rules(result.setup, deadline):
+            result.exploration.verdict = "inconclusive"
+            result.exploration.notes.append(doubt)
     code = give_answer(
         check_answer(result),
         partial(report, result),
@@ -368,6 +375,8 @@ def _check_by_plan(options: CheckOptions, subject: CoreSubject) -> int:
     deadline = deadline_of(options.budget.max_seconds)
     settings = options.plan.settings(options.means)
     result = check_by_plan(subject, settings, deadline, plan_progress(), limit=options.profile)
+    if result.outcome == "passed":
+        result = replace(result, doubt=doubt_about_rules(subject.space, deadline))
     code = give_answer(
         core_plan_answer(result, core_name(subject.core, subject.mutant)),
         partial(core_plan_report, result),

@@ -132,8 +132,7 @@ def own_properties_caveat(properties: Iterable[OwnProperty]) -> Row:
 
 def own_rules_caveat(setup: Setup) -> Row:
     """Return the row that names the rules which the variant replaces."""
-    names = setup.additions.stated.names
-    return "your rules", names and f"{names}; only raft-ref prove can show that such a rule is safe"
+    return "your rules", setup.additions.stated.names
 
 
 def variant_bound_caveat(setup: Setup) -> Row:

@@ -91,6 +91,8 @@ class PlanResult[CounterexampleT]:
     until `model_check.plan.consequences` has searched for the consequences."""
     unexplored: tuple[str, ...] = ()
     """The rules that `without_safe_deviations` has left undecided."""
+    doubt: str = ""
+    """A reason from outside the searches why there is no pass."""
 
     def without_safe_deviations(self) -> Self:
         """Return an inconclusive result in place of this, if each finding is a deviation that is
@@ -334,7 +336,7 @@ class PlanResult[CounterexampleT]:
         )
         reasons = [*self._without_effect(), *self.subject.shortfalls(), *stalls]
         # A cluster that does too little also spoils the controls, whose remedies would mislead.
-        return "; ".join(reasons or why_inconclusive(self.controls)) or None
+        return "; ".join(reasons or why_inconclusive(self.controls)) or self.doubt or None
 
     def _describe_unfinished(self) -> str:
         """Say why the plan was not finished, what is left, and which depth would fit the budget."""

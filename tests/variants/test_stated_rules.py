@@ -65,6 +65,14 @@ def test_the_explorer_judges_by_the_stated_rule(tmp_path, capsys):
     assert "Your own: A follower commits what its leader has committed, or" in allowed
 
 
+@pytest.mark.expensive
+def test_a_lax_rule_gets_no_pass_from_runs_that_are_too_small_to_show_it(tmp_path, capsys):
+    mutant = mutant_of(tmp_path, SOURCE.replace(", servers=3", ""))
+    bounds = "--max-term=1", "--values=1", "--reduce", "--engine=reference"
+    assert run(["check", f"--mutant={mutant}", *bounds]) == 4
+    assert "COMMIT-CLAIMED is not proved safe" in " ".join(capsys.readouterr().out.split())
+
+
 RESTATED = """
 from dataclasses import asdict, dataclass
 
