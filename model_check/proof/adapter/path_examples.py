@@ -13,7 +13,7 @@ from model_check.proof.adapter.candidates import Invariant
 from model_check.proof.adapter.induction import Induction, Transition
 from model_check.proof.adapter.invariants import MOST_ROUNDS, binder
 from model_check.proof.adapter.shapes import Binding, Table
-from model_check.proof.interpreter.terms import ONE, TRUE, Sym, conjunction, ite, term_of
+from model_check.proof.interpreter.terms import FALSE, ONE, TRUE, Sym, conjunction, ite, term_of
 from model_check.proof.symbolic.descriptions import Description, OneOf, Rows, within_description
 from model_check.proof.symbolic.example import LONGEST_RANGE, Example
 from model_check.proof.symbolic.formulas import POSITION, always, unknown, within
@@ -23,6 +23,7 @@ from model_check.proof.symbolic.solver import Search
 _SHORT = 3
 _MEDIUM = 20
 _LONG = (300, 2_000, 12_000, LONGEST_RANGE)
+_IMPOSSIBLE = Search(None, is_impossible=True)
 
 
 class PathExamples:
@@ -42,27 +43,31 @@ class PathExamples:
             self._invariants.append(induction.abstraction.invariant(case.arrival.shape))
 
     def search(self) -> Search:
-        """An example with lists as short as is easily found."""
+        """An example with lists as short as is easily found. The cheap questions come first."""
+        if self._prover.is_known(self._assumed, self._conditions, FALSE):
+            return _IMPOSSIBLE
         formulas = [*self._conditions, *self._types]
         found = self._solver.search(self._assumed, [*formulas, self._at_most(_SHORT)])
         if found.example:
             return found
-        if self._is_impossible():
-            return Search(None, is_impossible=True)
+        if self._is_impossible(1):
+            return _IMPOSSIBLE
+        if example := self._with_long_lists([*formulas, self._at_most(_LONG[0])]):
+            return Search(example)
         lemmas = [*self._of_sorted_columns()]
-        if self._is_impossible(*lemmas):
-            return Search(None, is_impossible=True)
+        if self._is_impossible(MOST_ROUNDS, *lemmas):
+            return _IMPOSSIBLE
         formulas += lemmas
         example = self._solver.example(self._assumed, [*formulas, self._at_most(_MEDIUM)])
-        for bound in _LONG:
+        for bound in _LONG[1:]:
             example = example or self._with_long_lists([*formulas, self._at_most(bound)])
         return Search(example) if example else self._solver.search(self._assumed, formulas)
 
     def _at_most(self, bound: int) -> Sym:
         return conjunction(each.length <= bound for each in self._tables)
 
-    def _is_impossible(self, *lemmas: Sym) -> bool:
-        return not self._prover.is_possible(self._assumed, self._conditions + lemmas, MOST_ROUNDS)
+    def _is_impossible(self, rounds: int, *lemmas: Sym) -> bool:
+        return not self._prover.is_possible(self._assumed, self._conditions + lemmas, rounds)
 
     def _of_sorted_columns(self) -> Iterator[Sym]:
         """That any two elements of a sorted column are in order, for those that the conditions

@@ -6,13 +6,14 @@ make its result the real one.
 """
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from functools import partial
+from functools import lru_cache, partial
 from typing import Any, NamedTuple
 
 from model_check.proof.interpreter.terms import (
     TRUE,
     Sym,
     SymFunction,
+    conjunction,
     conjuncts,
     ite,
     linear,
@@ -64,7 +65,7 @@ class Inputs:
                 if not broken:
                     return None if broken is None else example
                 left += broken
-            found = self._solver.example(TRUE, [*map(self._fixed, left)])
+            found = _example(self._solver, conjunction(map(self._fixed, left)))
             if found is None:
                 break
             example = Example(given=found.tables | self._tables)
@@ -95,6 +96,11 @@ class Inputs:
                     case [Sym(op="apply", args=()) as own] if abs(factors[own]) == 1:
                         rest = self._example.value(formula.args[0])
                         yield own.data, {(): -rest * factors[own]}
+
+
+@lru_cache(maxsize=1 << 10)
+def _example(solver: Solver, formula: Sym) -> Example | None:
+    return solver.example(TRUE, [formula])
 
 
 class _Piece(NamedTuple):
