@@ -50,6 +50,7 @@ CORRECT = {
     "the text of a command": with_hook(
         "if isinstance(event, R.Submit) and event.data.startswith('put '):\n    self.marks += 1"
     ),
+    "a limited backoff": with_hook("self.marks = min(2 * self.marks + 1, 1_000)"),
     "objects of the library": with_hook(
         "with self.lock:\n    self.queue.put(next(self.ids))\nself.marks = self.queue.get()",
         "self.lock, self.ids, self.queue = threading.Lock(), itertools.count(), queue.Queue()",
@@ -96,3 +97,17 @@ def test_a_path_that_is_not_replayed_costs_the_proof(condition, tmp_path):
     (refusal,) = proof_of_tinyraft(tmp_path, hook, servers=1).refusals
     assert "replay" in refusal.what
     assert source_of(refusal.line).endswith("# never replayed\n")
+
+
+@pytest.mark.parametrize(
+    "body",
+    [
+        "self.marks = 2 * self.marks + 1",
+        "self.marks, self.other = self.other, self.marks + self.other + 1",
+        "for _ in self.n.log:\n    self.marks += self.marks + 1",
+    ],
+)
+def test_a_number_that_doubles_is_refused(body, tmp_path):
+    """After a thousand steps, it is too large for a float."""
+    (refusal,) = proof_of_tinyraft(tmp_path, with_hook(body, "self.other = 0"), servers=1).refusals
+    assert "without limit" in refusal.what

@@ -65,6 +65,8 @@ class Transition:
     message: MessageView | None = None
     successors: list[Successor] = field(default_factory=list)
     """Those that `AdapterServer.state` can show. Its failures are transitions of their own."""
+    made: list[Generalised] = field(default_factory=list)
+    """The states and the messages that it leads to."""
 
 
 class Induction:
@@ -221,7 +223,9 @@ class Induction:
         def possible(found: list[Generalised]) -> list[tuple[Generalised, tuple[Sym, ...]]]:
             pairs = [(each, (*transition.conditions, each.when)) for each in found]
             is_possible = partial(self.prover.is_possible, assumed, rounds=ROUNDS)
-            return [(each, own) for each, own in pairs if each.when is TRUE or is_possible(own)]
+            pairs = [(each, own) for each, own in pairs if each.when is TRUE or is_possible(own)]
+            transition.made += (each for each, _ in pairs)
+            return pairs
 
         for after, conditions in possible(self.abstraction.of_state(node, result.server)):
             # `state` is explored under the invariant, so the new state must have that first.

@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from model_check.proof.adapter import cases
+from model_check.proof.adapter.doubling import refuse_doubling
 from model_check.proof.adapter.failures import (
     Failures,
     code_line,
@@ -67,6 +68,7 @@ def _proved(subject: Subject, result: SizeProof, after_survey: Callable[[], None
         induction = surveyed(subject, starts)
         after_survey()
         induction.run()
+        refuse_doubling(induction)
     except Obstructed as obstructed:
         return replace(result, refusals=tuple(dict.fromkeys(map(refusal_of, obstructed.refusals))))
     except Refused as refused:

@@ -29,7 +29,7 @@ from model_check.proof.symbolic.stand_ins import Unknown
 
 _CLOCKS = ("time", "monotonic", "perf_counter", "process_time")
 _DRAWN = " drawn"
-_ASSUMPTION = "Clocks and random numbers may have any value."
+_ASSUMPTION = "Clocks and random numbers may have any value below 2**64."
 
 
 class Environment(Protocol):

@@ -40,6 +40,7 @@ from model_check.proof.symbolic.descriptions import (
 )
 from model_check.proof.symbolic.execution import RUN, Branch
 from model_check.proof.symbolic.formulas import POSITION, Replacer, always, at, unknowns_in, within
+from model_check.proof.symbolic.growth import REMEDY, Update, doubling
 from model_check.proof.symbolic.loop_heads import (
     Change,
     Counter,
@@ -245,6 +246,7 @@ class _Phase:
         if not self._steps:
             return
         bounds = conjunction(self._inductive_bounds())
+        self._refuse_doubling()
         yield bounds
         yield self._for_all(bounds, k)
         for step in self._steps:
@@ -258,6 +260,19 @@ class _Phase:
             if step.is_number and not RUN.is_possible(self._is_regular, bounds, ~rises):
                 earlier = self._for(POSITION)(step.now)
                 yield always(within(POSITION, k).implies(earlier <= step.now))
+
+    def _refuse_doubling(self) -> None:
+        updates = {
+            Update(step.now.data, term): outcome
+            for step in self._steps
+            for term, (outcome, _) in zip(step.following, self._regular, strict=True)
+            if step.is_number and step.now.op == "apply"
+        }
+        for update, does_so in doubling(updates):
+            outcome = updates[update]
+            if RUN.is_possible(outcome.selector, outcome.facts, does_so):
+                what = "a number that a loop may multiply without limit"
+                RUN.refuse(what, REMEDY, next(reversed(outcome.places), None))
 
     def _inductive_bounds(self) -> list[Sym]:
         """Bounds on the free numbers that hold at first, and that regular iterations keep."""

@@ -1,5 +1,6 @@
 """Describes values by their domains alone, once their content is no longer followed."""
 
+import math
 from collections import defaultdict
 from dataclasses import is_dataclass, replace
 from functools import partial, reduce
@@ -7,7 +8,7 @@ from itertools import islice
 from operator import or_
 from typing import Any
 
-from model_check.proof.interpreter.terms import Sym, linear
+from model_check.proof.interpreter.terms import Sym
 from model_check.proof.symbolic.descriptions import (
     AnyOrder,
     Compound,
@@ -35,6 +36,7 @@ from model_check.proof.symbolic.domains import (
     has_special_methods,
     magnitude,
 )
+from model_check.proof.symbolic.growth import weights
 
 _MOST_COMPARED = 16
 
@@ -142,9 +144,11 @@ def domain_of(value: Description) -> Domain:
 
 def domain_of_term(term: Sym) -> Domain:
     """The domain of an integer whose unknowns are terms, indexes and counts."""
-    constant, factors = linear(term)
-    total = magnitude(sum(map(abs, factors.values()))) * LARGEST_COUNT
-    return replace(COUNTS, bound=total + magnitude(constant))
+    bounds = (
+        magnitude(math.ceil(weight)) * (LARGEST_COUNT if name else 1)
+        for name, weight in weights(term).items()
+    )
+    return replace(COUNTS, bound=sum(bounds))
 
 
 def _is_plain(value: Description) -> bool:

@@ -214,7 +214,7 @@ def _computed_by_cases(name: str, left: Any, right: Any) -> Any:
     operands = [each.decided() if type(each) is Number else each for each in (left, right)]
     if not any(each is None for each in operands):
         return real_call(getattr(operator, f"__{name}__"), *operands)
-    if one is None or other is None or name in ("truediv", "pow", "lshift"):
+    if one is None or other is None or name in ("mul", "truediv", "pow", "lshift"):
         unknowns = [each.as_unknown() if type(each) is Number else each for each in (left, right)]
         return getattr(operator, f"__{name}__")(*unknowns)
     if name in ("floordiv", "mod") and not right:

@@ -31,7 +31,7 @@ MUTATING_METHODS = frozenset(
     __ior__ __isub__ __ixor__ __missing__ __setitem__""".split()  # noqa: SIM905 - shorter so
 )
 """The methods by which the built-in containers change."""
-_FEW_DIGITS = "No number has over 4,300 digits, which is the most that Python turns into text."
+SMALL_COUNTS = "No run lasts so long that a term, an index or a count reaches 2**64."
 
 
 class StandIn:
@@ -87,7 +87,7 @@ def may_be_too_long(value: Description) -> None:
     """Note that a value becomes text. Python raises an exception for an integer of many digits."""
     for part in within_description(value):
         if isinstance(part, Integer | Opaque):
-            RUN.assumptions[_FEW_DIGITS] = None
+            RUN.assumptions[SMALL_COUNTS] = None
         if isinstance(part, Integer) and math.isinf(domain_of(part).bound):
             RUN.refuse("the text of a number with hundreds of digits", "Use smaller constants.")
 

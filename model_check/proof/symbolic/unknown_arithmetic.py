@@ -32,9 +32,15 @@ from model_check.proof.symbolic.operands import (
     with_term,
 )
 from model_check.proof.symbolic.scalars import Number
-from model_check.proof.symbolic.stand_ins import ARITHMETIC, BITWISE, Unknown, define, remembered
+from model_check.proof.symbolic.stand_ins import (
+    ARITHMETIC,
+    BITWISE,
+    SMALL_COUNTS,
+    Unknown,
+    define,
+    remembered,
+)
 
-SMALL_COUNTS = "No term, index or count exceeds 2**64 where it meets a float."
 USUAL_DATES = "Every date stays between the years 1 and 9999."
 _LONGEST_PERIOD = timedelta(days=36_500)
 

@@ -1,0 +1,91 @@
+"""Finds integers that may grow faster than a count does.
+
+A count takes longer than any run to become too large for a float, or for a text. A number that
+doubles gets there in a thousand steps. So the proof may take numbers to be small only if none of
+them is computed, again and again, from more than once its own value.
+"""
+
+from collections import defaultdict
+from collections.abc import Callable, Collection, Iterator, Mapping
+from fractions import Fraction
+from functools import cache
+from typing import NamedTuple
+
+from model_check.proof.interpreter.binders import subterms
+from model_check.proof.interpreter.terms import Sym, SymFunction, conjunction, linear
+from model_check.proof.symbolic.formulas import unknown
+
+REMEDY = "Give it a limit, as in `min(2 * delay, 1000)`."
+_COUNT = 2**64
+_LARGEST = unknown("the largest number so far")()
+
+type Weights = Mapping[SymFunction | None, Fraction]
+
+
+class Update(NamedTuple):
+    """An integer, and the term that it gets in a step or an iteration."""
+
+    name: SymFunction
+    term: Sym
+
+
+@cache
+def weights(term: Sym) -> Weights:
+    """A bound on the magnitude of a term: a factor for that of each unknown, and for None, of 1."""
+    found: dict[SymFunction | None, Fraction] = defaultdict(Fraction)
+    match term.op:
+        case "ite":
+            for name, weight in (it for each in term.args[1:] for it in weights(each).items()):
+                found[name] = max(found[name], weight)
+        case "div":
+            found |= {name: it / term.data for name, it in weights(term.args[0]).items()}
+            found[None] += 1
+        case "number" | "sum":
+            constant, factors = linear(term)
+            found[None] += abs(constant)
+            for part, factor in factors.items():
+                for name, weight in weights(part).items():
+                    found[name] += abs(factor) * weight
+        case _:
+            found[term.data if term.op == "apply" else None] += 1
+    return dict(found)
+
+
+def doubling(
+    updates: Collection[Update], is_summed: Callable[[SymFunction], bool] = lambda _: True
+) -> Iterator[tuple[Update, Sym]]:
+    """The updates that may multiply a number, each with the formula that it really does. A sum of
+    two numbers counts only if `is_summed` holds of all that lie between them and the result."""
+    sources: dict[SymFunction, set[SymFunction]] = defaultdict(set)
+    for name, term in updates:
+        sources[name].update(filter(None, weights(term)))
+    summed = {it: {*filter(is_summed, own)} for it, own in sources.items() if is_summed(it)}
+    for update in updates:
+        own = {name: weight for name, weight in weights(update.term).items() if name}
+        if sum(own.values()) <= 1:
+            continue
+        cyclic = {it for it in own if own[it] > 1 and _leads_to(update.name, it, sources)}
+        cyclic |= {it for it in own if is_summed(it) and _leads_to(update.name, it, summed)}
+        if sum(own[each] for each in cyclic) > 1:
+            yield update, _outgrows(update.term, cyclic)
+
+
+def _leads_to(
+    first: SymFunction, last: SymFunction, sources: Mapping[SymFunction, set[SymFunction]]
+) -> bool:
+    seen = {last}
+    waiting = [last]
+    while waiting and first not in seen:
+        new = sources.get(waiting.pop(), set()) - seen
+        seen |= new
+        waiting += new
+    return first in seen
+
+
+def _outgrows(term: Sym, cyclic: set[SymFunction]) -> Sym:
+    """That a term exceeds the largest of the ``cyclic`` numbers by far more than any count."""
+    numbers = (it for it in subterms([term], lambda each: not each.free) if it.op == "apply")
+    limits = ((it, _LARGEST if it.data in cyclic else _COUNT) for it in numbers if not it.is_bool)
+    are_within = conjunction((it <= limit) & (-it <= limit) for it, limit in limits)
+    most = _LARGEST + _COUNT**2
+    return are_within & (_LARGEST >= 0) & ((term > most) | (-term > most))
