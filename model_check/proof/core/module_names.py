@@ -105,9 +105,12 @@ class ModuleNames:
         self.imported_as: list[tuple[ast.stmt, str]] = []
         """Each import, with each name that it binds."""
         body = self.tree.body
-        self.scripts = [each for each in body if _is_if(each, "__name__ == '__main__'")]
+        branches = [each for each in body if isinstance(each, ast.If)]
+        self.scripts = [each for each in branches if _is_if(each, "__name__ == '__main__'")]
         """The statements that run only if the module is the program."""
-        for_types = [it for it in body if _is_if(it, "TYPE_CHECKING") and self._checks_no_types()]
+        for_types = [
+            each for each in branches if _is_if(each, "TYPE_CHECKING") and self._checks_no_types()
+        ]
         self.statements = [each for each in body if each not in (*self.scripts, *for_types)]
         """The statements that an import runs."""
         self.imports: dict[ast.stmt, list[Meaning] | str] = {}
@@ -260,8 +263,8 @@ def _defined_by(statement: ast.stmt) -> set[str]:
             return set()
 
 
-def _is_if(node: ast.stmt, test: str) -> bool:
-    return isinstance(node, ast.If) and not node.orelse and ast.unparse(node.test) == test
+def _is_if(node: ast.If, test: str) -> bool:
+    return not node.orelse and ast.unparse(node.test) == test
 
 
 def _children(node: ast.AST) -> Iterator[ast.AST]:

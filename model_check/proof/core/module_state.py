@@ -48,6 +48,8 @@ _IN_A_FUNCTION = (
 _DISPLAYS = (ast.List, ast.Set, ast.Dict, ast.ListComp, ast.SetComp, ast.DictComp)
 _MUTABLE = (list, set, dict)
 _ELSEWHERE = "move it to a module that the step does not import"
+_OWN_FILE = "move the script to a file of its own, which imports the step"
+_OF_SYS = ("sys.argv", "sys.exit")
 
 # A node that is refused, and the reason in words.
 type _Doubt = tuple[ast.AST, str]
@@ -87,6 +89,18 @@ def module_refusals(own: Sequence[LoadedModule] = ()) -> list[ModuleRefusal]:
     places, files = [each.place for each in modules], [each.file for each in modules]
     found = refused_value(places, files, [name for it in _checks(own) for name in it.of_spec])
     return [ModuleRefusal(SourceLine(found.file, found.line), found.what)] if found else []
+
+
+def script_refusals(modules: Sequence[LoadedModule]) -> Iterator[ModuleRefusal]:
+    """Those refusals of the ``modules`` that are about a block ``if __name__ == "__main__"``.
+
+    Raises:
+        UnknownModule: if one has no source.
+    """
+    for names in map(ModuleNames, modules):
+        for script in names.scripts:
+            lines = range(script.lineno, (script.end_lineno or script.lineno) + 1)
+            yield from (it for it in _ModuleCheck(names).refusals if it.line.number in lines)
 
 
 def users_modules(own: Sequence[LoadedModule]) -> list[LoadedModule]:
@@ -167,18 +181,25 @@ class _ModuleCheck:
                 return node
         return None
 
-    def _of_script(self, script: ast.stmt, read: set[str]) -> Iterator[_Doubt]:
-        """A script may use any library, but the step must be the same as after an import."""
-        for node, local in self._names.evaluated(script):
-            name = (node.asname or node.name) if isinstance(node, ast.alias) else bound_by(node)
-            # ``read`` has the globals that the rest of the module uses.
-            is_global = self._scope_of(node) is None and name not in local
+    def _of_script(self, script: ast.If, read: set[str]) -> Iterator[_Doubt]:
+        """The step must be the same as after an import. So a script may do only what a function
+        may, and use `_OF_SYS`. ``read`` has the globals that the rest of the module uses."""
+        for node, local in chain.from_iterable(map(self._names.evaluated, script.body)):
+            is_import = isinstance(node, ast.Import) and ast.unparse(node) == "import sys"
+            name = "sys" if is_import else bound_by(node)
             is_stored = isinstance(getattr(node, "ctx", None), ast.Store | ast.Del)
-            if (is_global and name in read) or (is_stored and not isinstance(node, ast.Name)):
-                yield node, f"a script that changes {name or ast.unparse(node)}: {_ELSEWHERE}"
-            elif isinstance(node, ast.Name) and node.id in read - local:
-                for meaning in self._names.meanings(node.id):
-                    yield from self._of_collection(*[*self._names.followed(node, meaning)][-1])
+            if (name in read and name not in local) or (is_stored and name is None):
+                yield node, f"a script that changes {name or ast.unparse(node)}: {_OWN_FILE}"
+            elif isinstance(node, ast.stmt):
+                if not (is_import or isinstance(node, _IN_A_FUNCTION)):
+                    yield node, f"{ast.unparse(node).splitlines()[0]} in a script: {_OWN_FILE}"
+            elif isinstance(node, ast.Name) and node.id == "sys":
+                if (used := ast.unparse(self._parents[node])) not in _OF_SYS:
+                    yield node, f"{used} in a script: {_OWN_FILE}"
+            elif isinstance(node, ast.Name) and node.id not in local:
+                yield from self._of_global(node)
+            else:
+                yield from self._of_syntax(node, local)
 
     # --- statements and attributes ---------------------------------------------------------------
 
