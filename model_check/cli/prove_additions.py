@@ -2,6 +2,7 @@
 
 import sys
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -14,21 +15,28 @@ from model_check.cli.options.building import build_session
 from model_check.cli.options.settings import completed_setup
 from model_check.cli.progress import ShownProgress
 from model_check.cli.prove_variant import refutation, verdict_of
+from model_check.conform.after_proof.runs import RunFinder, UnrepeatedViolation
 from model_check.conform.proving.check import ProofOptions, prove_adapter
 from model_check.conform.proving.outcome import DEFAULT_SIZES, ProofOutcome
 from model_check.conform.proving.report import proof_report
-from model_check.conform.proving.variant_answer import variant_answer
+from model_check.conform.proving.variant_answer import (
+    other_ids_answer,
+    refusal_answer,
+    variant_answer,
+)
 from model_check.proof.core.subject import ProofSubject
 from model_check.proof.variants.additions import added_classes
+from model_check.proof.variants.source import source_refusal
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.stepped.protocol.cluster import Adapter
-from model_check.stepped.protocol.process import STEP_TIMEOUT
+from model_check.stepped.protocol.process import STEP_TIMEOUT, AdapterFailed
 from model_check.stepped.setup import AdapterSetup
 from model_check.support.deadline import Deadline
 from spec.monitor.profiles import PAPER
 
 _SERVER = "model_check.proof.variants.server"
+_WITH_OTHER_IDS = "model_check.proof.variants.other_ids"
 
 
 def require_provable(subject: ProofSubject) -> None:
@@ -106,13 +114,34 @@ def prove_with_additions(
         step_timeout=STEP_TIMEOUT,
     )
     sizes = options.sizes or DEFAULT_SIZES
-    if refuted := refutation(subject, sizes, deadline, options.seed):
-        untried = ProofOutcome(adapter=adapter, name=subject.title, sizes=sizes)
+    untried = ProofOutcome(adapter=adapter, name=subject.title, sizes=sizes)
+    refuted = refutation(subject, sizes, deadline, options.seed)
+    if not refuted and (refusal := source_refusal(subject)):
+        refuted = refusal_answer(subject, refusal)
+    if refuted:
         report = structs.replace(proof_report(untried), verdict=verdict_of(refuted))
         return give_answer(refuted, report, json_path=json_path)
     space = completed_setup(Setup(bounds=Bounds(), rules=True), Bounds())
     setup = AdapterSetup(adapter=adapter, space=space, profile=PAPER)
-    outcome = prove_adapter(setup, options, build_session(), ShownProgress(), deadline)
+    session = build_session()
+    renamed = replace(
+        adapter, command=(sys.executable, "-m", _WITH_OTHER_IDS, *adapter.command[3:])
+    )
+    finder = RunFinder(
+        setup=replace(setup, adapter=renamed),
+        session=session,
+        observer=ShownProgress(),
+        deadline=deadline,
+        seed=options.seed,
+    )
+    search = None
+    # A step that is no pure function is reported by the proof, whose first stage is this search.
+    with deadline.interruptible(), suppress(AdapterFailed, UnrepeatedViolation):
+        search = finder.before_proof(sizes[0], is_smallest=False)
+    found = replace(untried, adapter=renamed, search=search)
+    if answer := other_ids_answer(found):
+        return give_answer(answer, partial(proof_report, found), json_path=json_path)
+    outcome = prove_adapter(setup, options, session, ShownProgress(), deadline)
     answer = variant_answer(outcome, subject, additions)
     if answer.verdict != "violated" and outcome.verdict == "violated":
         outcome = replace(outcome, search=None)

@@ -23,9 +23,10 @@ from itertools import batched
 from types import ModuleType
 from typing import Any, ClassVar
 
-from model_check.proof.variants import entries
+from model_check.proof.variants import entries, outputs
 from model_check.raft import crash
 from model_check.raft.variants import find_variant
+from raft_ref import messages, types
 from raft_ref.adapter import AdapterServer, Json, sent, serve
 from raft_ref.config import Config
 from raft_ref.events import (
@@ -67,6 +68,8 @@ class VariantServer(AdapterServer):
     has_own_entries: ClassVar[bool]
     cold: ClassVar[Any]
     require_copies: ClassVar[Any]
+    conditions: ClassVar[Any]
+    value_fields: ClassVar[outputs.FieldNames]
 
     def __init__(self, node: int, nodes: list[int], options: dict[str, str]) -> None:
         self._id = node
@@ -87,7 +90,9 @@ class VariantServer(AdapterServer):
 
     def propose(self, command: str) -> list[Json]:
         """Take the step for `ClientRequest`."""
-        return self._take(ClientRequest(command))
+        transition = self._transition(ClientRequest(command))
+        self.conditions.require_true_answers(self._state, command, transition)
+        return self._carry_out(transition)
 
     def deliver(self, source: int, payload: str) -> list[Json]:
         """Take the step for `Receive`."""
@@ -140,7 +145,7 @@ class VariantServer(AdapterServer):
         return applied
 
     def restored(self) -> Json | None:
-        """The latest snapshot that the last step has loaded."""
+        """The snapshot that the last step has loaded."""
         restored, self._restored = self._restored, None
         return restored
 
@@ -174,21 +179,25 @@ class VariantServer(AdapterServer):
 
     def _carry_out(self, transition: Transition) -> list[Json]:
         self._state = transition.state
-        outputs = transition.outputs
         self._applied = [
             {"index": each.index, **_shown(each.entry)}
-            for each in outputs
+            for each in transition.outputs
             if isinstance(each, Apply)
         ]
-        for each in [each for each in outputs if isinstance(each, Restore)]:
-            if self._restored is None or each.index > self._restored["index"]:
-                self._restored = {"index": each.index, "term": each.term}
-        return [self._sent(each.message) for each in outputs if isinstance(each, Send)]
+        for each in [each for each in transition.outputs if isinstance(each, Restore)]:
+            self.conditions.require_restore_first(transition)
+            self._restored = {"index": each.index, "term": each.term}
+        return [self._sent(each.message) for each in transition.outputs if isinstance(each, Send)]
 
     def _sent(self, message: Any) -> Json:
         if message.source != self._id or message.destination not in self._servers:
             raise ValueError("a message must be from its sender, to a server of the cluster")
-        return _described(message)
+        self.conditions.require_value(message, self.value_fields)
+        return _described(message, self._node_of(message.destination))
+
+    def _node_of(self, server: int) -> int:
+        """The checker's number for the server that has this id."""
+        return server
 
 
 def _timer_of_role(state: NodeState) -> object:
@@ -205,10 +214,12 @@ def _role_name(state: NodeState) -> str:
 
 
 def _shown(entry: Entry) -> Json:
+    if entry.members is not None or not (VariantServer.has_own_entries or type(entry) is Entry):
+        raise VariantServer.conditions.UnprovableOutput("an entry has members, or an unknown class")
     return {"term": entry.term, "command": entry.payload}
 
 
-def _described(message: Any) -> Json:
+def _described(message: Any, node: int) -> Json:
     """A subclass counts as its base. By the rules, no other message permits anything."""
     payload = base64.b64encode(pickle.dumps(message)).decode()
     for kind, names in _READ_BY_THE_RULES:
@@ -216,9 +227,9 @@ def _described(message: Any) -> Json:
             fields = {name: getattr(message, name) for name in names}
             if isinstance(message, AppendEntries):
                 fields["entries"] = [_shown(entry) for entry in message.entries]
-            return sent(message.destination, kind.__name__, payload, **fields)
+            return sent(node, kind.__name__, payload, **fields)
     fields = {"term": message.term} if hasattr(message, "term") else {}
-    return sent(message.destination, f"variant.{type(message).__name__}", payload, **fields)
+    return sent(node, f"variant.{type(message).__name__}", payload, **fields)
 
 
 @cache
@@ -239,8 +250,8 @@ def _function(name: str) -> Any:
     return reduce(getattr, path.split("."), _module(place))
 
 
-def main(title: str, place: str, step: str, *replaced: str) -> None:
-    """Serve the variant of the module or file ``place``."""
+def load(place: str, step: str, *replaced: str) -> None:
+    """Let `VariantServer` run the variant of the module or file ``place``."""
     own = [*map(_function, replaced[1::2] or [step])]
     variant, classes = find_variant(own, place, named=vars(_module(place)))
     _function(step)  # so that all modules which import an original are loaded
@@ -258,8 +269,11 @@ def main(title: str, place: str, step: str, *replaced: str) -> None:
     # The prover follows no module of `model_check`, but it follows a file.
     VariantServer.cold = _function(f"{crash.__file__}:cold")
     VariantServer.require_copies = _function(f"{entries.__file__}:require_copies")
-    serve(title, VariantServer)
+    VariantServer.conditions = _module(outputs.__file__)
+    ours = [it for each in (messages, types) for it in vars(each).values() if isinstance(it, type)]
+    VariantServer.value_fields = outputs.value_fields([*ours, *classes])
 
 
 if __name__ == "__main__":
-    main(*sys.argv[1:])
+    load(*sys.argv[2:])
+    serve(sys.argv[1], VariantServer)

@@ -1,15 +1,19 @@
 """The adapter through which a variant is proved takes the steps that ``raft-ref check`` takes."""
 
 from dataclasses import dataclass, replace
+from enum import Enum
 
 import pytest
 
 from model_check.proof.variants import server
 from model_check.proof.variants.entries import ChangedEntry, require_copies
+from model_check.proof.variants.other_ids import RenamedServer
+from model_check.proof.variants.outputs import is_value, value_fields
 from model_check.raft.additions import NO_ADDITIONS
 from model_check.raft.bounds import Bounds
 from model_check.raft.checked_step import checked_step
 from raft_ref import (
+    Appended,
     AppendEntries,
     Apply,
     ContactLost,
@@ -18,8 +22,10 @@ from raft_ref import (
     Follower,
     HeartbeatTimeout,
     Log,
+    Members,
     NodeState,
     Receive,
+    Restore,
     Send,
     Transition,
     figure_2,
@@ -29,8 +35,8 @@ from raft_ref import (
 @pytest.fixture
 def serving(monkeypatch):
     """Return the first of three servers that run a step function."""
-    monkeypatch.setattr(server, "serve", lambda *_: None)
-    server.main("title", "raft_ref.figure_2", "raft_ref.figure_2:step")
+    server.load("raft_ref.figure_2", "raft_ref.figure_2:step")
+    monkeypatch.setattr(server.VariantServer, "has_own_entries", False)
 
     def started(step):
         monkeypatch.setattr(server.VariantServer, "step", step)
@@ -101,3 +107,69 @@ def test_a_misaddressed_message_is_an_error(serving, change):
     served = serving(lambda _, state, __: Transition(state, (Send(replace(request(), **change)),)))
     with pytest.raises(ValueError, match="from its sender, to a server"):
         served.heartbeat_timeout()
+
+
+def putting_out(*outputs):
+    return lambda _, state, __: Transition(state, outputs)
+
+
+class Marker:
+    pass
+
+
+@dataclass(frozen=True, eq=False)
+class Token:
+    pass
+
+
+@dataclass(frozen=True)
+class Same:
+    __eq__ = object.__eq__
+
+
+@dataclass
+class Mutable:
+    pass
+
+
+class Mode(Enum):
+    FAST = 1
+
+
+@pytest.mark.parametrize("part", [Marker(), Token(), Same(), Mutable(), object(), [], float("nan")])
+def test_only_values_are_copied_without_a_difference(part):
+    known = value_fields([Marker, Token, Same, Mutable, Stamped])
+    assert is_value(Stamped(1, None, time=(Mode.FAST, frozenset({"a", 1}))), known)
+    assert not is_value(Stamped(1, None, time=(1, part)), known)
+
+
+@pytest.mark.parametrize(
+    ("outputs", "words"),
+    [
+        ([Send(replace(request(), leader_commit=Marker()))], "a message holds"),
+        ([Apply(1, Entry(1, "a")), Restore(1, 1)], "a Restore follows"),
+        ([Restore(2, 1), Restore(1, 1)], "a Restore follows"),
+        ([Apply(1, Entry(1, None, Members(frozenset({1}))))], "has members"),
+    ],
+)
+def test_no_part_of_an_output_is_overlooked(serving, outputs, words):
+    serving(putting_out(Restore(1, 1), Apply(2, Entry(1, "a")))).heartbeat_timeout()
+    with pytest.raises(Exception, match=words):
+        serving(putting_out(*outputs)).heartbeat_timeout()
+
+
+@pytest.mark.parametrize("answer", [Appended(1, 1), Appended(2, 2), Appended(3, 1), Appended(4, 1)])
+def test_appended_must_name_the_new_entry(serving, monkeypatch, answer):
+    monkeypatch.setattr(server.VariantServer, "initial", holding(Entry(1, "a")))
+    after = holding(Entry(1, "a"), Entry(1, "a"), Entry(1, "b"))
+    serving(lambda *_: Transition(after, (Appended(2, 1),))).propose("a")
+    with pytest.raises(Exception, match="Appended does not name"):
+        serving(lambda *_: Transition(after, (answer,))).propose("a")
+
+
+def test_a_renamed_server_has_the_id_0_and_shows_that_of_the_checker(serving):
+    seen = []
+    serving(lambda *given: seen.append(given[0]) or figure_2.step(*given))
+    served = RenamedServer(1, [1, 2, 3], {})
+    assert [each["to"] for each in served.election_timeout()] == [2, 3]
+    assert (seen[0].id, seen[0].servers, served.state()["voted_for"]) == (0, {0, 3, 8}, 1)

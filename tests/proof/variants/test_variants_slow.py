@@ -7,6 +7,8 @@ import pytest
 
 from model_check.cli.main import run
 from model_check.conform.after_proof import runs
+from model_check.conform.proving import check
+from model_check.conform.proving.controls import SizeControls
 from model_check.proof.variants.search import SmallSearch
 from tests.support.answers import flat
 
@@ -29,7 +31,8 @@ def no_search(monkeypatch):
 )
 def test_a_safe_variant_is_proved(core, capsys):
     assert run(["prove", "core", "--core", core, "--servers", "3", "--jobs", "1"]) == 0
-    assert f"proved: {core} is safe with 3 servers" in capsys.readouterr().out
+    theorem = "3 servers, for unbounded terms and logs, if the servers have the ids 1 to 3"
+    assert f"proved: {core} is safe with {theorem}" in flat(capsys.readouterr().out)
 
 
 def test_a_counter_of_votes_is_proved_for_four_servers():
@@ -59,11 +62,36 @@ def test_an_unsafe_twin_gets_a_real_run(option, rule, capsys):
 
 @pytest.mark.usefixtures("no_search")
 def test_the_search_after_a_failed_proof_fires_the_timers_of_a_variant(monkeypatch, capsys):
-    monkeypatch.setattr(runs, "BRIEF_WORK", 0)
+    monkeypatch.setattr(runs.RunFinder, "before_proof", lambda *_, **__: None)
+    monkeypatch.setattr(check, "controls_of", lambda _, size, *__: SizeControls(servers=size))
     monkeypatch.setattr(runs, "SEARCH_WORK", 30_000)
     core = "--core=with_messages.py:rumour_smuggles_entries"
     assert run(["prove", "core", core, "--servers", "3", "--jobs", "1"]) == 1
     assert re.search("LOG-|CommitStability", capsys.readouterr().out.splitlines()[0])
+
+
+FORGETS_A_VOTE_FOR_0 = """
+from dataclasses import dataclass, replace
+
+from raft_ref import NodeState, figure_2
+
+
+@dataclass(frozen=True)
+class Mine(NodeState):
+    pass
+
+
+def step(config, state, event):
+    persistent = replace(state.persistent, voted_for=state.voted_for or None)
+    return figure_2.step(config, replace(state, persistent=persistent), event)
+"""
+
+
+@pytest.mark.usefixtures("no_search")
+def test_a_mistake_with_the_id_0_gets_a_real_run(tmp_path, capsys):
+    (path := tmp_path / "mine.py").write_text(FORGETS_A_VOTE_FOR_0)
+    assert run(["prove", "core", f"--core={path}:step", "--servers=3", "--jobs=1"]) == 1
+    assert "S1 has the id 0" in flat(capsys.readouterr().out)
 
 
 STAMPS_WHAT_IT_APPLIES = """
