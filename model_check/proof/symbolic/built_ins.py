@@ -23,7 +23,7 @@ from model_check.proof.symbolic.classes import is_rewritten
 from model_check.proof.symbolic.encodings import REPR
 from model_check.proof.symbolic.errors import deliberate, real_call, require_genuine
 from model_check.proof.symbolic.execution import RUN
-from model_check.proof.symbolic.heap import copy_described, is_constant
+from model_check.proof.symbolic.heap import is_constant
 from model_check.proof.symbolic.iteration import (
     Generated,
     SymbolicRange,
@@ -42,7 +42,6 @@ from model_check.proof.symbolic.objects import (
     indexed_dict,
     is_value_kind,
 )
-from model_check.proof.symbolic.opaques import opaque_of
 from model_check.proof.symbolic.operands import with_class
 from model_check.proof.symbolic.operations import is_stand_in
 from model_check.proof.symbolic.orders import require_order
@@ -50,7 +49,12 @@ from model_check.proof.symbolic.scalars import Choice, decided, index_term, numb
 from model_check.proof.symbolic.stand_ins import Store, Unknown
 from model_check.proof.symbolic.subsets import SymbolicSubset, real, undecided
 from model_check.proof.symbolic.unknown_arithmetic import converted
-from model_check.proof.symbolic.unknown_containers import UnknownContainer, View, container
+from model_check.proof.symbolic.unknown_containers import (
+    UnknownContainer,
+    View,
+    container,
+    opaque_content,
+)
 from model_check.proof.symbolic.unknown_methods import size_of
 from model_check.proof.symbolic.unordered_lists import UnorderedList, in_one_order
 
@@ -195,7 +199,7 @@ def _to_deque(iterable: Any = (), maxlen: Any = None) -> Any:
         return values
     if type(maxlen) is not int or maxlen < 1:
         RUN.refuse("this `maxlen` of a deque", "Give a positive constant.")
-    return container(opaque_of(copy_described(values)))
+    return container(opaque_content(values))
 
 
 def _to_set(kind: type, values: Any = (), /) -> Any:

@@ -197,7 +197,7 @@ def _of_method(method: Any, owner: Any) -> Any:
     if function := methods.unbound(method):
         return partial(methods.on_container, function, owner)
     if isinstance(owner, str) and name in ("format", "join"):
-        return partial(texts.joined if name == "join" else _formatted, owner)
+        return partial(texts.joined if name == "join" else texts.by_template, owner)
     if name == "encode" and type(owner) is str and owner in RUN.sampled_texts:
         return partial(_encoded_command, owner)
     if (
@@ -229,14 +229,6 @@ def _encoded_command(command: str, /, *codec: Any, **options: Any) -> Encoded:
     """In a random run, a command is encoded as the unknown that it stands for would be."""
     codec_of(*codec, **options)
     return Encoded(BYTES, Constant(command))
-
-
-def _formatted(template: str, /, *values: Any, **named: Any) -> Any:
-    def make(*own: Any) -> str:
-        positional, others = own[: len(values)], own[len(values) :]
-        return template.format(*positional, **dict(zip(named, others, strict=True)))
-
-    return texts.text_from(make, *values, *named.values())
 
 
 def _cached(function: Any, /, *arguments: Any, **keywords: Any) -> Any:

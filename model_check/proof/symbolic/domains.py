@@ -1,12 +1,12 @@
 """What is known of values whose content is not followed: their classes, and their magnitude.
 
-That is enough to tell which operations on them can raise an exception. Each `Domain` has samples,
-on which the real operation shows the class of its result.
+That is enough to tell which operations on them can raise an exception.
 """
 
 import hashlib
 import math
 from collections import Counter, OrderedDict, defaultdict, deque
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 from enum import Enum
@@ -32,7 +32,6 @@ class AwareDatetime:
 HASH = type(hashlib.sha256())
 NUMBERS = frozenset({bool, int, float})
 TEXTS = frozenset({str, bytes})
-TIMES = frozenset({datetime, AwareDatetime, timedelta})
 CONTAINERS = (list, dict, set, deque, defaultdict, Counter, OrderedDict)
 """The built-in containers that can change."""
 COLLECTIONS = (*CONTAINERS, tuple, frozenset)
@@ -41,6 +40,8 @@ LARGEST_COUNT = 2.0**64
 """The bound of a clock's reading, a term, an index or a count."""
 _WIDER_BOUNDS = (LARGEST_COUNT, 2.0**128, 2.0**256, 2.0**512, math.inf)
 """Rounding absorbs the addition of one of these to the next, so that a sum keeps its bound."""
+_DEPTHS = (4, 8, 16)
+"""The steps in which a depth grows. Python's recursion may fail on data that has no last one."""
 
 _USUAL: dict[type, Any] = {
     NoneType: None,
@@ -56,15 +57,6 @@ _USUAL: dict[type, Any] = {
     HASH: hashlib.sha256(),
 }
 SCALARS = frozenset(_USUAL)
-_EDGES: dict[type, tuple[Any, ...]] = {
-    bool: (False,),
-    int: (0, -1),
-    float: (0.0, -1.5),
-    str: ("", "7"),
-    bytes: (b"", b"7"),
-}
-_UNBOUNDED: dict[type, tuple[Any, ...]] = {int: (10**400,), float: (math.inf, math.nan)}
-_BEYOND_ASCII: dict[type, tuple[Any, ...]] = {str: ("\xe9", "\u20ac", "\ud800"), bytes: (b"\xff",)}
 _OF_MAKING = ("__init__", "__post_init__", "__annotate_func__")
 
 
@@ -78,6 +70,8 @@ class Domain:
     """No number is further from 0. If this is infinite, a float may be so too, or be NaN."""
     is_ascii: bool = True
     """Whether all strings and bytes are."""
+    depth: int = 0
+    """No `PlainData` is nested more deeply."""
 
     @property
     def kind(self) -> type | None:
@@ -96,7 +90,15 @@ class Domain:
         """A domain with the values of both. A bound that grows takes a large step, so that a loop,
         or a run of any length, soon has its last one."""
         bound = self.bound if self.bound >= other.bound else other.widened().bound
-        return Domain(self.kinds | other.kinds, bound, self.is_ascii and other.is_ascii)
+        depth = self.depth
+        if other.depth > depth:
+            depth = next(each for each in _DEPTHS if each >= other.depth)
+        return Domain(self.kinds | other.kinds, bound, self.is_ascii and other.is_ascii, depth)
+
+    @property
+    def has_huge_integers(self) -> bool:
+        """Whether an integer may be too large for a float, or for a text."""
+        return int in self.kinds and math.isinf(self.bound)
 
     def widened(self) -> Domain:
         """The domain with the next of a few bounds."""
@@ -114,16 +116,8 @@ class Domain:
         return sorted(self.kinds, key=lambda each: each.__name__)
 
     def usual_samples(self) -> list[Any]:
-        """A value of each class, on which an operation fails only because of that class."""
+        """A value of each class. It shows nothing about the others but what their class decides."""
         return [_USUAL[each] for each in self.ordered_kinds()]
-
-    def samples(self) -> list[Any]:
-        """The `usual_samples`, and values on which conversions and methods of texts may fail."""
-        tables = [_EDGES]
-        tables += [_UNBOUNDED] if math.isinf(self.bound) else []
-        tables += [] if self.is_ascii else [_BEYOND_ASCII]
-        edges = (table.get(kind, ()) for kind in self.ordered_kinds() for table in tables)
-        return [*self.usual_samples(), *(each for values in edges for each in values)]
 
     def has_class_of(self, value: object) -> bool:
         """Whether a real value is of one of its kinds."""
@@ -134,7 +128,17 @@ NOTHING = Domain()
 PLAIN = Domain(frozenset({PlainData}))
 ANYTHING = Domain(frozenset({AnyObject}))
 COUNTS = Domain(frozenset({int}), LARGEST_COUNT)
+ASCII_TEXT = Domain(frozenset({str}))
+ANY_BYTES = Domain(frozenset({bytes}), is_ascii=False)
 ANY_TEXT = Domain(frozenset({str}), is_ascii=False)
+
+
+def domain_of_data(parts: Sequence[Domain]) -> Domain:
+    """The domain of a container or a dataclass. It is plain only if no part, and no depth, can make
+    Python fail to show, compare or copy it."""
+    depth = 1 + max((each.depth for each in parts), default=0)
+    is_odd = any(it.has_huge_integers or it.kinds & {AnyObject, HASH} for it in parts)
+    return ANYTHING if is_odd or depth > _DEPTHS[-1] else replace(PLAIN, depth=depth)
 
 
 def domain_of_kind(kind: type | None) -> Domain:

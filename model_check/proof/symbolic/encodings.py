@@ -38,7 +38,7 @@ from model_check.proof.symbolic.heap import Encoding, built, copy_described, is_
 from model_check.proof.symbolic.lengths import note_least_length
 from model_check.proof.symbolic.objects import Attribute, indexed_dict
 from model_check.proof.symbolic.opaques import domain_of
-from model_check.proof.symbolic.operands import arguments_of, by_samples, refuse, sampled
+from model_check.proof.symbolic.operands import narrowed, refuse
 from model_check.proof.symbolic.orders import has_order
 from model_check.proof.symbolic.sameness import are_same, may_be_same
 from model_check.proof.symbolic.stand_ins import (
@@ -51,7 +51,7 @@ from model_check.proof.symbolic.stand_ins import (
     may_be_too_long,
     remembered,
 )
-from model_check.proof.symbolic.unknown_methods import call_method, codec_of
+from model_check.proof.symbolic.unknown_methods import call_method, codec_of, recoded
 
 JSON = Encoding("json", str)
 PICKLE = Encoding("pickle", bytes)
@@ -214,7 +214,7 @@ def convert_text(value: Any, name: str, *arguments: object, **keywords: object) 
         if (is_ascii or codec == codecs[undone]) and (inner := decoded(value, undone)):
             return inner[0]
         if done is BYTES and codec == "utf-8" and errors == "strict" and _may_have_surrogate(value):
-            sampled("encode", str.encode, arguments_of([value]))
+            recoded(narrowed(value), codec, errors)  # it may raise
         is_exact = done is TEXT or errors == "strict" or not _may_have_surrogate(value)
         if is_ascii or (codec == codecs[done] and is_exact):
             return Encoded(done, value.description())
@@ -233,7 +233,7 @@ def to_base64(data: Any, /) -> Any:
         return Encoded(BASE64, data.description())
     if is_constant(data):
         return real_call(base64.b64encode, data)
-    return by_samples("b64encode", base64.b64encode, data)
+    return refuse()
 
 
 def from_base64(text: Any, /) -> Any:

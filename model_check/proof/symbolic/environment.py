@@ -19,13 +19,15 @@ from functools import partial, wraps
 from typing import Any, Protocol
 
 from model_check.proof.interpreter.terms import Sym, SymFunction
-from model_check.proof.symbolic.domains import domain_of_constant
+from model_check.proof.symbolic.domains import ASCII_TEXT, LARGEST_COUNT, Domain
 from model_check.proof.symbolic.errors import deliberate, real_call
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.formulas import unknowns_in
 from model_check.proof.symbolic.heap import is_constant
+from model_check.proof.symbolic.operands import is_within
 from model_check.proof.symbolic.scalars import any_integer, index_term, number
 from model_check.proof.symbolic.stand_ins import Unknown
+from model_check.proof.symbolic.unknown_times import clock_reading
 
 _CLOCKS = ("time", "monotonic", "perf_counter", "process_time")
 _DRAWN = " drawn"
@@ -137,6 +139,8 @@ def _below(bound: Any = None) -> Any:
     """An integer from 0 up to, but without, the bound."""
     RUN.assumptions[_ASSUMPTION] = None
     RUN.path.is_exact = False
+    if bound is not None and not is_within(bound, int(LARGEST_COUNT)):
+        RUN.refuse("a random integer that may exceed 2**64", "Limit the range, as with `min`.")
     if RUN.chance:
         return RUN.chance.randrange(bound or 1_000)
     term = RUN.fresh(suffix=_DRAWN)
@@ -164,7 +168,22 @@ def _between(a: Any, b: Any) -> Any:
 def _uniform(a: Any, b: Any) -> Any:
     """`random.uniform`."""
     span = real_call(operator.sub, b, a)
-    return real_call(operator.add, a, real_call(operator.mul, span, _unknown(float)))
+    return real_call(operator.add, a, real_call(operator.mul, span, _fraction()))
+
+
+def _fraction() -> Unknown:
+    """`random.random`."""
+    RUN.assumptions[_ASSUMPTION] = None
+    return Unknown.of(Domain(frozenset({float}), 1.0))
+
+
+def _distributed(function: Callable[..., float], /, *arguments: Any, **keywords: Any) -> Any:
+    """`random.gauss` or `random.expovariate`. A fraction has 53 bits, so the result is less than 40
+    times as large as a parameter, or as its inverse."""
+    for each in (*arguments, *keywords.values()):
+        if type(each) not in (int, float) or not (each == 0 or 2**-32 < abs(each) < 2**32):
+            RUN.refuse(f"this parameter of `{function.__name__}`", "Give it ordinary constants.")
+    return _like_a_call(function, *arguments, **keywords)
 
 
 def _bits(count: Any, /) -> Any:
@@ -181,10 +200,9 @@ def _unknown(kind: type) -> Any:
 def _like_a_call(function: Callable[..., Any], /, *arguments: Any, **keywords: Any) -> Any:
     """Any value of the class that a function returns."""
     result = _checked(function, *arguments, **keywords)
-    if type(result) is datetime.datetime or function is secrets.token_hex:
-        RUN.assumptions[_ASSUMPTION] = None
-        return Unknown.of(domain_of_constant(result))  # it has a time zone or not; it is ASCII
-    return _unknown(type(result))
+    if type(result) is datetime.datetime:
+        return clock_reading(result)
+    return Unknown.of(ASCII_TEXT) if function is secrets.token_hex else _unknown(type(result))
 
 
 def _checked(function: Callable[..., Any], /, *arguments: Any, **keywords: Any) -> Any:
@@ -200,13 +218,14 @@ def environment_models() -> dict[Any, Callable[..., Any]]:
     """By each function of the library that reads a clock or draws a number, its replacement."""
     of_any_value = (
         *(getattr(time, name) for name in _CLOCKS),
-        *(random.random, random.gauss, random.expovariate, random.triangular),
         *(datetime.datetime.now, datetime.datetime.utcnow, time.strftime, uuid.uuid4, os.getpid),
         *(os.urandom, secrets.token_bytes, secrets.token_hex),
     )
     return {
         **{each: partial(_like_a_call, each) for each in of_any_value},
         **{getattr(time, f"{name}_ns"): lambda: _below() for name in _CLOCKS},
+        **{each: partial(_distributed, each) for each in (random.gauss, random.expovariate)},
+        random.random: _fraction,
         random.randrange: _in_range,
         random.randint: _between,
         random.uniform: _uniform,

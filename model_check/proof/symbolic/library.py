@@ -132,6 +132,8 @@ def _seed(a: object = None) -> None:
 def _sleep(seconds: Any, /) -> None:
     if not isinstance(seconds, int | float):
         raise deliberate(TypeError("the length of a sleep must be a number"))
+    if abs(seconds) > 10**9:  # beyond a limit of the platform, Python raises OverflowError
+        RUN.refuse("a sleep that may last for decades", "Limit it, as in `min(seconds, 60)`.")
     if not seconds >= 0:
         raise deliberate(ValueError("sleep length must be non-negative"))
 

@@ -25,14 +25,12 @@ from model_check.proof.symbolic.domains import (
     ANYTHING,
     COLLECTIONS,
     COUNTS,
-    HASH,
     LARGEST_COUNT,
     NOTHING,
-    PLAIN,
     TEXTS,
-    AnyObject,
     Domain,
     domain_of_constant,
+    domain_of_data,
     has_special_methods,
     magnitude,
 )
@@ -101,7 +99,7 @@ def opaque_of(value: Description) -> Opaque:
 
 def _of_key(key: object) -> Domain:
     if type(key) is tuple:
-        return PLAIN if all(_of_key(each) != ANYTHING for each in key) else ANYTHING
+        return domain_of_data([*map(_of_key, key)])
     return domain_of_constant(key)
 
 
@@ -139,7 +137,7 @@ def domain_of(value: Description) -> Domain:
         case Compound() if getattr(value.kind, "kind", None) in TEXTS:  # an encoding
             return Domain(frozenset({value.kind.kind}), is_ascii=value.kind.is_ascii(value))
         case _:
-            return PLAIN if _is_plain(value) else ANYTHING
+            return _of_data(value)
 
 
 def domain_of_term(term: Sym) -> Domain:
@@ -151,7 +149,7 @@ def domain_of_term(term: Sym) -> Domain:
     return replace(COUNTS, bound=sum(bounds))
 
 
-def _is_plain(value: Description) -> bool:
+def _of_data(value: Description) -> Domain:
     if isinstance(value, Opaque):
         inner = [value.values, value.keys]
     elif isinstance(value, Rows):
@@ -160,8 +158,8 @@ def _is_plain(value: Description) -> bool:
         is_built_in = value.kind in COLLECTIONS
         inner = [*map(domain_of, value.parts), *map(_of_key, value.keys if is_built_in else ())]
     else:
-        return False
-    return all(each.kinds.isdisjoint((AnyObject, HASH)) for each in inner)
+        return ANYTHING
+    return domain_of_data(inner)
 
 
 def _is_plain_kind(kind: object) -> bool:

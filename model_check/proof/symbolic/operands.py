@@ -1,21 +1,23 @@
-"""Brings stand-ins into one form for the operations of an `Unknown`, and runs those on samples.
+"""Brings stand-ins into one form for the operations of an `Unknown`.
 
-An operation either cannot raise for the classes of its operands, or raises what Python does, or is
-refused. A question gets a path for each answer, and then keeps its answer on that path.
+Each operation lists what it returns and raises for all values that it accepts, and refuses all
+others. A sample decides only what depends on classes alone, such as a `TypeError`. A question gets
+a path for each answer, and then keeps its answer on that path.
 """
 
-import operator
+import numbers
 from collections.abc import Callable, Hashable, Iterable, Sequence
-from dataclasses import replace
+from datetime import date, timedelta
 from enum import Enum
-from functools import partial, reduce
+from functools import partial
 from itertools import product
 from types import NoneType
 from typing import Any, NoReturn
+from uuid import UUID
 
 from model_check.proof.interpreter.terms import Sym
 from model_check.proof.symbolic.descriptions import Constant
-from model_check.proof.symbolic.domains import HASH, SCALARS, TEXTS, Domain, domain_of_constant
+from model_check.proof.symbolic.domains import SCALARS, Domain, domain_of_constant
 from model_check.proof.symbolic.errors import deliberate
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.scalars import Choice, Number, require_plain_operators
@@ -38,13 +40,19 @@ def operand(value: Any) -> Any:
         return None if is_none else RUN.answers.get((value.identity, "value"), value)
     require_plain_operators(value)
     if isinstance(value, Enum) and issubclass(type(value), int | str):  # compared by its value
-        return value.value
+        return int.__index__(value) if isinstance(value, int) else str.__str__(value)
     return value
 
 
 def is_scalar(value: object) -> bool:
-    """Whether an `operand` has a domain with samples."""
-    return value.domain.is_typed if type(value) is Unknown else type(value) in SCALARS
+    """Whether an `operand` is of one of the `SCALARS`."""
+    return domain(value).is_typed
+
+
+def is_like_a_scalar(value: object) -> bool:
+    """Whether the operators of scalars may accept a value, as they do one of a subclass."""
+    kinds = numbers.Number, str, bytes, bytearray, memoryview, date, timedelta, UUID
+    return isinstance(value, kinds) or hasattr(type(value), "__float__")
 
 
 def domain(value: Any) -> Domain:
@@ -119,50 +127,32 @@ def usual_results(function: Callable[..., Any], operands: Sequence[Any]) -> list
     return results
 
 
-def _samples(value: Any) -> list[Any]:
-    if type(value) is tuple:
-        return [*product(*map(_samples, value))]
-    if not is_scalar(value):
-        refuse()
-    return value.domain.samples() if type(value) is Unknown else [value]
-
-
 def arguments_of(values: Iterable[Any]) -> tuple[Any, ...]:
     """The values, `narrowed`; also those within tuples."""
     return tuple(arguments_of(each) if type(each) is tuple else narrowed(each) for each in values)
 
 
-def sampled(name: str, function: Callable[..., Any], arguments: tuple[Any, ...]) -> list[Any]:
-    """The results of a function on samples of some `arguments_of`. An exception that some of them
-    raise gets a path. The caller must know that no other value raises what no sample does."""
-    outcomes = [_attempt(function, each) for each in product(*map(_samples, arguments))]
-    errors = {type(each): each for each in outcomes if isinstance(each, Exception)}
-    results = [each for each in outcomes if not isinstance(each, Exception)]
-    for kind, error in errors.items():
-        is_last = not results and kind is next(reversed(errors))
-        if is_last or remembered((name, identity(arguments), kind), RUN.guess):
-            raise deliberate(error)
-    return results
+def reject(function: Callable[..., Any], operands: Sequence[Any]) -> NoReturn:
+    """Raise Python's `TypeError` for the classes of `narrowed` operands, or else refuse them."""
+    if all(map(is_scalar, operands)):
+        usual_results(function, operands)
+    refuse()
 
 
-def like(results: Iterable[Any], *, is_ascii: bool = True) -> Any:
-    """An unknown of the classes of some results, which are no large numbers."""
-    found = reduce(operator.or_, map(domain_of_constant, results))
-    if found.kinds == {bool}:
-        return RUN.guess()
-    if found.kinds == {NoneType}:
-        return None
-    if not found.is_typed:
-        refuse()
-    is_ascii = found.is_ascii and (is_ascii or found.kinds.isdisjoint(TEXTS))
-    return Unknown.of(replace(found.widened(), is_ascii=is_ascii))
+def may_raise(error: Exception, *operands: Any) -> None:
+    """Give a path to an exception that depends on the content of some operands."""
+    if remembered((type(error), identity(operands)), RUN.guess):
+        raise deliberate(error)
 
 
-def by_samples(name: str, function: Callable[..., Any], *values: Any) -> Any:
-    """The result of a function without effects, for which samples show all; see `sampled`."""
-    arguments = arguments_of(values)
-    results = sampled(name, function, arguments)
-    is_ascii = all(domain(each).is_ascii for each in arguments)
-    result = partial(like, results, is_ascii=is_ascii or HASH in domain(arguments[0]).kinds)
-    may_change = any(type(it) is HASH or HASH in domain(it).kinds for it in (*results, *arguments))
-    return result() if may_change else remembered((name, identity(arguments)), result)
+def result_of(name: str, operands: tuple[Any, ...], values: Domain) -> Unknown:
+    """Any value of a domain; the same one whenever a path repeats the operation."""
+    return remembered((name, identity(operands)), partial(Unknown.of, values))
+
+
+def is_within(value: Any, limit: int) -> bool:
+    """Whether the magnitude of a number is certain to be at most this, on the current path."""
+    own = with_term(value)
+    if type(own) is Number:
+        return RUN.is_certain((-limit <= own.term) & (own.term <= limit))
+    return domain(own).bound <= limit

@@ -143,8 +143,9 @@ def attribute(thing: Any, name: str) -> Any:
         RUN.refuse(
             f"the attribute `{name}`", "Pass the value as an argument, or keep it in `self`."
         )
-    if name == "args" and issubclass(kind, BaseException) and not has_real_arguments(thing):
-        RUN.refuse(f"the `args` of this {kind.__name__}", "Tell exceptions apart by their classes.")
+    is_argument = name == "args" or (issubclass(kind, UnicodeError) and name in vars(kind))
+    if is_argument and issubclass(kind, BaseException) and not has_real_arguments(thing):
+        RUN.refuse(f"`{name}` of this {kind.__name__}", "Tell exceptions apart by their classes.")
     if kind.__module__.startswith(_OF_MODELS) and _is_internal(thing, name):
         RUN.refuse(f"`{name}` of a {thing.__class__.__name__}", "It has no such attribute.")
     if name.startswith("__"):

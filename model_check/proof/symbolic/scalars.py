@@ -42,7 +42,6 @@ from model_check.proof.symbolic.stand_ins import (
     StandIn,
     Unknown,
     define,
-    remembered,
 )
 
 MOST_VALUES = 12
@@ -180,7 +179,7 @@ class Number(StandIn):
         return number(-self.term - 1)
 
     def __round__(self, digits: int | None = None) -> Any:
-        return self if digits is None or RUN.decide(index_term(digits) >= 0) else any_integer()
+        return self if digits is None or RUN.decide(index_term(digits) >= 0) else self.refuse()
 
     def __abs__(self) -> Any:
         return number(greater(self.term, -self.term))
@@ -210,18 +209,11 @@ def _computed(name: str, left: Any, right: Any) -> Any:
 
 
 def _computed_by_cases(name: str, left: Any, right: Any) -> Any:
-    one, other = term_from(left), term_from(right)
     operands = [each.decided() if type(each) is Number else each for each in (left, right)]
     if not any(each is None for each in operands):
         return real_call(getattr(operator, f"__{name}__"), *operands)
-    if one is None or other is None or name in ("mul", "truediv", "pow", "lshift"):
-        unknowns = [each.as_unknown() if type(each) is Number else each for each in (left, right)]
-        return getattr(operator, f"__{name}__")(*unknowns)
-    if name in ("floordiv", "mod") and not right:
-        raise deliberate(ZeroDivisionError("division by zero"))
-    if name == "rshift" and right < 0:
-        raise deliberate(ValueError("negative shift count"))
-    return remembered((name, one, other), any_integer)
+    unknowns = [each.as_unknown() if type(each) is Number else each for each in (left, right)]
+    return getattr(operator, f"__{name}__")(*unknowns)
 
 
 def _compared(name: str, left: Number, right: object) -> Any:

@@ -90,6 +90,13 @@ def may_be_too_long(value: Description) -> None:
             RUN.assumptions[SMALL_COUNTS] = None
         if isinstance(part, Integer) and math.isinf(domain_of(part).bound):
             RUN.refuse("the text of a number with hundreds of digits", "Use smaller constants.")
+        if isinstance(part, Opaque) and any(
+            each.has_huge_integers for each in (part.values, part.keys)
+        ):
+            RUN.refuse(
+                "the text of an integer that may have thousands of digits",
+                "Limit the number, or the length of the text that it is read from.",
+            )
 
 
 class Unknown(StandIn):

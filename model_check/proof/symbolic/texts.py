@@ -9,22 +9,23 @@ import re
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 from enum import Enum
-from itertools import product
+from string import Formatter
 from typing import Any
 
 from model_check.proof.interpreter.terms import ONE, TRUE, disjunction, term_of
 from model_check.proof.symbolic.branches import with_merged_paths
 from model_check.proof.symbolic.copies import is_rebuilt_from_repr, own_method
-from model_check.proof.symbolic.descriptions import ATOMS, OneOf, Opaque, Rows
-from model_check.proof.symbolic.domains import ANY_TEXT, ANYTHING, AnyObject, Domain
+from model_check.proof.symbolic.descriptions import ATOMS, OneOf, Rows
+from model_check.proof.symbolic.domains import ANY_TEXT, ANYTHING, AnyObject
 from model_check.proof.symbolic.encodings import REPR, Encoded, written
 from model_check.proof.symbolic.errors import deliberate, real_call
 from model_check.proof.symbolic.execution import RUN, note_traceback
+from model_check.proof.symbolic.formats import Placeholder, refuse_format
 from model_check.proof.symbolic.formulas import POSITION, always, within
 from model_check.proof.symbolic.heap import copy_described, element_of, is_constant
 from model_check.proof.symbolic.objects import contents
 from model_check.proof.symbolic.opaques import domain_of, opaque_of
-from model_check.proof.symbolic.operands import narrowed, refuse
+from model_check.proof.symbolic.operands import refuse
 from model_check.proof.symbolic.orders import is_unordered
 from model_check.proof.symbolic.scalars import Choice, Number
 from model_check.proof.symbolic.stand_ins import (
@@ -130,8 +131,11 @@ def printed(*values: object) -> None:
 def _show_digits(*values: object) -> None:
     show(*values)
     for value in values:
-        if not _is_few(value):
-            may_be_too_long(value.description() if type(value) is Number else Opaque(None))
+        for part in _shown_within(value, {}):
+            if type(part) is Rows:
+                may_be_too_long(part)
+            elif type(part) in (Number, Unknown):
+                may_be_too_long(part.description())
 
 
 def _is_few(value: object) -> bool:
@@ -146,29 +150,6 @@ def _is_few(value: object) -> bool:
     return not (has_address or any(map(_own_method, parts)) or any(map(is_unordered, parts)))
 
 
-class _Shown:
-    """A sample for a value that a format may only show as it is."""
-
-    def __repr__(self) -> str:
-        return "\ud800"
-
-    def __format__(self, specification: str) -> str:
-        return refuse() if specification else repr(self)
-
-    __index__ = __int__ = __float__ = __getattr__ = __getitem__ = refuse
-
-
-def _samples(value: Any) -> list[Any]:
-    """Plain values, on all of which a format raises nothing only if it does so on the value."""
-    if type(value) is Choice:
-        own = [each for _, option in value.one_of.options for each in _samples(option.value)]
-        return own + (ANY_TEXT.samples() if value.one_of.may_be_text else [])
-    if type(value) in (Number, Encoded, Unknown) and value.as_unknown().domain.is_typed:
-        values: Domain = value.as_unknown().domain
-        return values.samples() + [2**21] * (int in values.kinds)  # this is no character
-    return [value if _is_few(value) else _Shown()]
-
-
 def _made(make: Callable[..., Any], sample: Iterable[Any]) -> Any:
     try:
         return make(*sample)
@@ -176,21 +157,13 @@ def _made(make: Callable[..., Any], sample: Iterable[Any]) -> Any:
         return error
 
 
-def _from_samples(make: Callable[..., Any], values: tuple[Any, ...]) -> Unknown:
+def _with_placeholders(make: Callable[..., Any], values: tuple[Any, ...]) -> Unknown:
     """Any text, unless the format is wrong, as ``"%d"`` is for a string or for None."""
-    columns = [*map(_samples, values)]
-    count = max(map(len, columns))
-    texts = [_made(make, (each[row % len(each)] for each in columns)) for row in range(count)]
-    if not any(isinstance(each, Exception) for each in texts):
-        return Unknown.of(replace(ANY_TEXT, is_ascii=all(each.isascii() for each in texts)))
-    columns = [_samples(narrowed(it) if type(it) in (Choice, Unknown) else it) for it in values]
-    texts = [_made(make, sample) for sample in product(*columns)]
-    kinds = {*map(type, texts)}
-    if kinds == {str}:
-        return Unknown(str)
-    if len(kinds) > 1:
-        RUN.refuse("a format that fails for some values", "Use a plainer format, such as `{}`.")
-    raise deliberate(texts[0])
+    own = (it if type(it) is not Choice and _is_few(it) else Placeholder(it) for it in values)
+    text = _made(make, own)
+    if isinstance(text, Exception):
+        raise deliberate(text)
+    return Unknown.of(replace(ANY_TEXT, is_ascii=text.isascii()))
 
 
 def _require_strings(items: list[Any]) -> None:
@@ -225,7 +198,7 @@ def text_from(make: Callable[..., Any], *values: Any) -> Any:
     """The text that a function of the standard library makes of some values."""
     if not all(map(_is_few, values)):
         _show_digits(*values)
-        return _from_samples(make, values)
+        return _with_placeholders(make, values)
 
     def real() -> Any:
         text = _made(make, [each.decided() if type(each) is Choice else each for each in values])
@@ -289,6 +262,8 @@ def formatted(*parts: Any) -> Any:
             return representation(value) if conversion == "r" else string(value)
 
     def make(*values: Any) -> str:
+        if Placeholder in map(type, values[1::2]):
+            refuse_format()
         given = iter(values)
         return "".join(
             each if type(each) is str else format(_CONVERSIONS[each[1]](next(given)), next(given))
@@ -303,6 +278,20 @@ def formatted(*parts: Any) -> Any:
 _CONVERSIONS: dict[str, Callable[[Any], Any]] = {"": lambda it: it, "s": str, "r": repr, "a": ascii}
 
 
+def by_template(template: str, /, *values: Any, **named: Any) -> Any:
+    """`str.format`."""
+
+    def make(*own: Any) -> str:
+        if Placeholder in map(type, own):
+            for _, field, specification, _ in Formatter().parse(template):
+                if re.search(r"[.\[]", field or "") or "{" in (specification or ""):
+                    refuse_format()
+        positional, others = own[: len(values)], own[len(values) :]
+        return template.format(*positional, **dict(zip(named, others, strict=True)))
+
+    return text_from(make, *values, *named.values())
+
+
 def modulo(left: Any, right: Any) -> Any:
     """The operator ``%``."""
     left = left.decided() if type(left) is Choice and _is_text(left) else left
@@ -312,6 +301,8 @@ def modulo(left: Any, right: Any) -> Any:
     if type(right) is not tuple and issubclass(right.__class__, tuple | Unknown):
         refuse()  # its elements would be the arguments
     values = right if type(right) is tuple else (right,)
+    if re.search(r"%(\(.*\))?[-+ #\d.]*[*c]", left.replace("%%", "")) and not _is_few(right):
+        refuse_format()  # Python wants a real integer or character for these
     if type(right) is dict and "%(" in left:
         if re.search("%[^(]", left.replace("%%", "")):
             refuse()

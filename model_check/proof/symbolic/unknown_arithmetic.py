@@ -4,7 +4,7 @@ import math
 import operator
 from collections.abc import Callable
 from dataclasses import replace
-from datetime import datetime, timedelta
+from enum import Flag
 from functools import partial
 from typing import Any, NoReturn
 
@@ -12,22 +12,26 @@ from model_check.proof.symbolic.domains import (
     LARGEST_COUNT,
     NUMBERS,
     TEXTS,
-    TIMES,
     Domain,
     domain_of_constant,
     magnitude,
 )
 from model_check.proof.symbolic.errors import deliberate, real_call
 from model_check.proof.symbolic.execution import RUN
+from model_check.proof.symbolic.lengths import length_of
 from model_check.proof.symbolic.operands import (
     arguments_of,
     domain,
     identity,
+    is_like_a_scalar,
     is_scalar,
+    is_within,
+    may_raise,
     narrowed,
     operand,
     refuse,
-    sampled,
+    reject,
+    result_of,
     usual_results,
     with_term,
 )
@@ -40,14 +44,18 @@ from model_check.proof.symbolic.stand_ins import (
     define,
     remembered,
 )
+from model_check.proof.symbolic.unknown_times import of_times
 
-USUAL_DATES = "Every date stays between the years 1 and 9999."
-_LONGEST_PERIOD = timedelta(days=36_500)
+_MOST_REPEATS = 10**6
+_DIGITS = (19, 38, 300, 640)
+"""Lengths of a number's text. Python cannot be told to reject the last."""
 
 
 def computed(name: str, first: Any, second: Any) -> Any:
     """The result of a binary operator."""
     function = getattr(operator, f"__{name}__")
+    if name in BITWISE and any(isinstance(each, Flag) for each in (first, second)):
+        refuse()  # the result is a flag
     left, right = operand(first), operand(second)
     if Unknown not in (type(left), type(right)):
         return real_call(function, left, right)
@@ -56,18 +64,21 @@ def computed(name: str, first: Any, second: Any) -> Any:
     if name == "mod" and not domain(left).kinds.isdisjoint(TEXTS):
         refuse()
     if not (is_scalar(left) and is_scalar(right)):
-        return NotImplemented
+        other = right if is_scalar(left) else left
+        return refuse() if is_like_a_scalar(other) else NotImplemented
     results = usual_results(function, (left, right))
     kinds = frozenset().union(*(domain_of_constant(each).kinds for each in results or ()))
     if results is None or (len(kinds) > 1 and not kinds <= NUMBERS):
         return computed(name, narrowed(left), narrowed(right))
     if kinds <= NUMBERS and (domain(left).kinds | domain(right).kinds) <= NUMBERS:
         found = _of_numbers(name, left, right, kinds)
+        found = replace(found, bound=magnitude(found.bound))
     elif kinds <= TEXTS:
-        require_float_range(left, right)  # a text cannot be repeated so often
+        if not all(is_within(each, _MOST_REPEATS) for each in (left, right)):
+            RUN.refuse("a text that is repeated any number of times", "Limit that with `min`.")
         found = Domain(kinds, is_ascii=domain(left).is_ascii and domain(right).is_ascii)
     else:
-        found = _of_times(name, left, right, kinds)
+        found = of_times(name, narrowed(left), narrowed(right), kinds)
     return remembered((name, identity((left, right))), partial(Unknown.of, found))
 
 
@@ -96,7 +107,7 @@ def require_float_range(*numbers: Any) -> None:
     for each in numbers:
         if int in domain(each).kinds and type(each) is Unknown:
             RUN.assumptions[SMALL_COUNTS] = None
-        if int in domain(each).kinds and math.isinf(domain(each).bound):
+        if domain(each).has_huge_integers:
             own = narrowed(each)
             if int in domain(own).kinds:
                 RUN.refuse(
@@ -119,7 +130,7 @@ def _power(name: str, base: Any, exponent: Any) -> Domain:
             raise deliberate(ValueError("negative shift count"))
         if not base:
             raise deliberate(ZeroDivisionError("zero to a negative power"))
-        if is_float and -1 < base < 1:
+        if is_float and (math.isinf(domain(base).bound) or -1 < base < 1):
             _refuse_power()
         require_float_range(base, exponent)
         return Domain(frozenset({float}), 1.0)
@@ -131,6 +142,8 @@ def _power(name: str, base: Any, exponent: Any) -> Domain:
             _refuse_power()
         raise deliberate(OverflowError("Numerical result out of range"))
     most = next((each for each in (2, 64, safe) if each <= safe and _is_at_most(count, each)), None)
+    if most is None and (name == "lshift" or type(count) is Unknown):
+        _refuse_power()  # Python may fail to make so long an integer
     bound = math.inf if most is None else factor**most
     bound *= max(domain(base).bound, 1.0) if name == "lshift" else 1
     return Domain(frozenset({float if is_float else int}), bound)
@@ -147,28 +160,6 @@ def _refuse_power() -> NoReturn:
         "a power that may be too large for a float",
         "Use an integer as the exponent, and limit it, as in `1.5 ** min(count, 10)`.",
     )
-
-
-def _of_times(name: str, left: Any, right: Any, kinds: frozenset[type]) -> Domain:
-    may_double = any(type(each) is Unknown and each.kind is timedelta for each in (left, right))
-    if name not in ("add", "sub", "mul") or not kinds <= TIMES or (name == "mul" and may_double):
-        refuse()
-    if domain(left).kind is not datetime or domain(right).kind is not datetime:
-        require_usual_period(left, right)
-    return Domain(kinds)
-
-
-def require_usual_period(*values: Any) -> None:
-    """Refuse operands with which a date or a period is likely to leave its range."""
-    RUN.assumptions[USUAL_DATES] = None
-    for each in values:
-        is_far = domain(each).kinds <= TIMES and type(each) is not Unknown and _is_far(each)
-        if is_far or math.isinf(domain(each).bound):
-            RUN.refuse("a date that may be out of range", "Count seconds with `time.monotonic`.")
-
-
-def _is_far(time: Any) -> bool:
-    return abs(time) > _LONGEST_PERIOD if type(time) is timedelta else not 1900 < time.year < 3000
 
 
 def _signed(name: str, value: Unknown) -> Any:
@@ -191,18 +182,48 @@ def converted(function: Callable[..., Any], value: Any, *others: Any) -> Any:
         refuse()
     if type(own) is not Unknown:
         return real_call(function, *arguments)
-    is_text = own.domain.kinds <= TEXTS
-    if function is float:
-        require_float_range(own)
-    if function is round and rest and type(rest[0]) is int and rest[0] < 0:
-        refuse()
-    if is_text and not rest and RUN.answers.get((own.identity, "isdecimal")):
-        results = [real_call(function, "7")]
+    is_text = own.kind in TEXTS
+    if is_text and (function is int or (function is float and not rest)):
+        found = _parsed(function, own, *rest)
+    elif own.kind in NUMBERS and not rest:
+        found = _of_number(function, own)
+    elif own.kind in NUMBERS and function is round and type(rest[0]) is int and rest[0] >= 0:
+        real_call(round, 0, *rest)
+        found = replace(own.domain, bound=magnitude(own.domain.bound + 1))
     else:
-        results = sampled(function.__name__, function, arguments)
-    bound = math.inf if is_text else magnitude(own.domain.bound + 1)
-    found = Domain(frozenset(map(type, results)), bound)
-    return remembered((function.__name__, identity(arguments)), partial(Unknown.of, found))
+        reject(function, arguments)
+    return result_of(function.__name__, arguments, found)
+
+
+def _parsed(function: Callable[..., Any], text: Unknown, *base: Any) -> Domain:
+    """The domain of `int` or `float` of a text."""
+    kind = type(real_call(function, "0", *base))  # this checks the base
+    if kind is int and not base and RUN.answers.get((text.identity, "isdecimal")):
+        length = length_of(text)
+        for digits in _DIGITS:
+            if is_within(length, digits):
+                return Domain(frozenset({int}), magnitude(10**digits))
+    may_raise(ValueError("the text is no number"), kind.__name__, text, *base)
+    return Domain(frozenset({kind}), math.inf)
+
+
+def _of_number(function: Callable[..., Any], value: Unknown) -> Domain:
+    """The domain of `float` of a number, or of a function that rounds it to an integer."""
+    if function is float:
+        require_float_range(value)
+        return Domain(frozenset({float}), value.domain.bound)
+    if value.kind is float:
+        real_call(function, finite_or_not(value))
+    return Domain(frozenset({int}), magnitude(value.domain.bound + 1))
+
+
+def finite_or_not(value: Any) -> float:
+    """Infinity or NaN, on a path on which a float is such a one; otherwise 0."""
+    if not math.isinf(domain(value).bound):
+        return 0.0
+    if value in (math.inf, -math.inf):
+        return math.inf
+    return math.nan if value != value else 0.0
 
 
 _OPERATORS = (*ARITHMETIC, *BITWISE)

@@ -17,6 +17,7 @@ from model_check.proof.symbolic.operands import (
     domain,
     has_several_kinds,
     identity,
+    is_like_a_scalar,
     is_scalar,
     narrowed,
     operand,
@@ -44,8 +45,7 @@ def compared(name: str, first: Any, second: Any) -> Any:
     if not left.domain.is_typed or (type(right) is Unknown and not right.domain.is_typed):
         return has_equal_data(left, right) == (name == "eq") if is_equality else refuse()
     if not is_scalar(right):
-        is_alike = isinstance(right, str | bytes | bytearray | memoryview) or _is_number(right)
-        return refuse() if is_alike else NotImplemented
+        return refuse() if is_like_a_scalar(right) else NotImplemented
     kinds = left.domain.kinds | domain(right).kinds
     if not kinds <= NUMBERS and (has_several_kinds(left) or has_several_kinds(right)):
         return compared(name, narrowed(left), narrowed(right))
@@ -57,10 +57,6 @@ def compared(name: str, first: Any, second: Any) -> Any:
     if type(right) is not Unknown and is_equality and kinds <= TEXTS:
         return equals_text(left, right) == (name == "eq")
     return _related(name, left, right)
-
-
-def _is_number(value: object) -> bool:
-    return hasattr(type(value), "__float__") or isinstance(value, complex)
 
 
 def _answered(holding: Sequence[bool]) -> bool:

@@ -4,6 +4,7 @@ It knows the domains of its keys and its values, which grow with what is put int
 has learnt of its content holds until it changes.
 """
 
+import math
 from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import Callable
 from dataclasses import replace
@@ -11,14 +12,14 @@ from functools import partial
 from typing import Any, NoReturn
 
 from model_check.proof.symbolic.descriptions import Compound, Opaque, Rows
-from model_check.proof.symbolic.domains import COLLECTIONS, NOTHING, Domain
+from model_check.proof.symbolic.domains import ANYTHING, NOTHING, SCALARS, Domain
 from model_check.proof.symbolic.errors import deliberate, real_call
 from model_check.proof.symbolic.execution import RUN
-from model_check.proof.symbolic.heap import copy_described
+from model_check.proof.symbolic.heap import Describer
 from model_check.proof.symbolic.lengths import has_part, is_filled, length_of, note_least_length
 from model_check.proof.symbolic.lists import sequence
 from model_check.proof.symbolic.opaques import domain_of, opaque, opaque_of
-from model_check.proof.symbolic.operands import identity, is_scalar, operand, refuse
+from model_check.proof.symbolic.operands import domain, identity, is_scalar, operand, refuse
 from model_check.proof.symbolic.scalars import Number, index_term
 from model_check.proof.symbolic.stand_ins import (
     ORDERINGS,
@@ -37,15 +38,27 @@ _NO_DEFAULT: Any = object()
 
 
 def _domain(value: object) -> Domain:
-    return domain_of(copy_described(value))
+    """The domain of an element. One that can change may get any content by another name."""
+    describer = Describer(is_copy=True)
+    values = domain_of(describer.describe(value))
+    return ANYTHING if describer.mutable else values
+
+
+def opaque_content(value: object) -> Opaque:
+    """The description of a container whose elements go into another; see `_domain`."""
+    describer = Describer(is_copy=True)
+    found = opaque_of(describer.describe(value))
+    may_change = any(each is not value for each in describer.mutable)
+    return replace(found, values=ANYTHING) if may_change and not found.values.is_typed else found
 
 
 def _key(value: Any) -> Any:
-    """The `operand` for a key. One that may not be hashable is refused."""
+    """The `operand` for a key. One that may not be hashable, or may be NaN, is refused."""
     if type(value) is tuple:
         return tuple(map(_key, value))
     key = operand(value)
-    return key if is_scalar(key) else refuse()
+    may_be_nan = float in domain(key).kinds and math.isinf(domain(key).bound)
+    return key if is_scalar(key) and not may_be_nan else refuse()
 
 
 class UnknownContainer(UnknownStore, made_as="unknown"):
@@ -231,7 +244,7 @@ class UnknownContainer(UnknownStore, made_as="unknown"):
         self._require(list, tuple)
         if other.__class__ is not self._kind:
             refuse()
-        values = self._opaque.values | opaque_of(copy_described(other)).values
+        values = self._opaque.values | opaque_content(other).values
         return container(Opaque(self._kind, values=values))
 
     # --- methods, each by the name of the real one -----------------------------------------------
@@ -256,7 +269,7 @@ class UnknownContainer(UnknownStore, made_as="unknown"):
         note_least_length(self.state, 1)
 
     def _extend(self, values: Any, /) -> None:
-        self._change(opaque_of(copy_described(RUN.models.to_list(values))).values)
+        self._change(opaque_content(RUN.models.to_list(values)).values)
 
     def _add(self, value: object, /) -> None:
         key = _key(value)
@@ -325,11 +338,11 @@ class UnknownContainer(UnknownStore, made_as="unknown"):
         self._require(dict, defaultdict, OrderedDict)
         if other.__class__ not in _DICTS:
             refuse()
-        new = opaque_of(copy_described(other))
+        new = opaque_content(other)
         self._change(new.values, new.keys)
 
     def __eq__(self, other: object) -> bool:
-        return other.__class__ in (*COLLECTIONS, Unknown, View) and _may_equal(self, other)
+        return other.__class__ not in SCALARS and _may_equal(self, other)
 
     def __ne__(self, other: object) -> bool:
         return not self == other
@@ -338,7 +351,7 @@ class UnknownContainer(UnknownStore, made_as="unknown"):
 
 
 def _may_equal(own: UnknownContainer, other: Any) -> bool:
-    if other.__class__ is own._kind and not other:
+    if other.__class__ is own._kind and own._kind is not Counter and not other:
         return not own
     require_plain_data(own, other)
     return own is other or RUN.guess()

@@ -1,14 +1,24 @@
 """The methods, attributes and subscripts of an `Unknown`. Those that are not listed are refused."""
 
 import codecs
+import hashlib
 import operator
 from datetime import datetime, timedelta
-from functools import partial
+from functools import partial, reduce
+from types import MethodDescriptorType, NoneType
 from typing import Any
 from uuid import UUID
 
 from model_check.proof.symbolic.descriptions import Rows
-from model_check.proof.symbolic.domains import COUNTS, HASH, TEXTS, Domain
+from model_check.proof.symbolic.domains import (
+    ANY_BYTES,
+    ASCII_TEXT,
+    COUNTS,
+    HASH,
+    LARGEST_COUNT,
+    TEXTS,
+    Domain,
+)
 from model_check.proof.symbolic.errors import deliberate, real_call
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.lengths import any_count, has_part, length_of
@@ -16,38 +26,45 @@ from model_check.proof.symbolic.lists import sequence
 from model_check.proof.symbolic.opaques import opaque
 from model_check.proof.symbolic.operands import (
     arguments_of,
-    by_samples,
     domain,
     identity,
     is_scalar,
+    may_raise,
     narrowed,
     refuse,
-    sampled,
+    reject,
+    result_of,
 )
 from model_check.proof.symbolic.scalars import Number, index_term
 from model_check.proof.symbolic.stand_ins import Unknown, define, remembered
+from model_check.proof.symbolic.unknown_times import date_as_text, timestamp
 
-_OF_TEXTS = frozenset(
-    """capitalize casefold decode encode hex lower lstrip removeprefix removesuffix replace rstrip
-    strip swapcase title upper count find rfind""".split()  # noqa: SIM905 - shorter so
-)
+_OF_TEXTS: dict[str, tuple[int, ...]] = {
+    **dict.fromkeys(("capitalize", "casefold", "lower", "swapcase", "title", "upper"), (0,)),
+    **dict.fromkeys(("lstrip", "rstrip", "strip"), (0, 1)),
+    **dict.fromkeys(("removeprefix", "removesuffix", "count", "find", "rfind"), (1,)),
+    "replace": (2,),
+}
+"""The methods of a text that raise nothing, given so many texts of its class."""
+_SEARCHES = ("count", "find", "rfind")
 _TESTS_OF_CHARACTERS = frozenset(
     "isalnum isalpha isdecimal isdigit islower isnumeric isspace isupper".split()  # noqa: SIM905
 )
-_METHODS: dict[type | None, frozenset[str]] = {
-    str: _OF_TEXTS,
-    bytes: _OF_TEXTS,
-    int: frozenset({"bit_count", "bit_length"}),
-    float: frozenset({"is_integer"}),
-    datetime: frozenset({"isoformat", "strftime", "timestamp"}),
-    timedelta: frozenset({"total_seconds"}),
-    HASH: frozenset({"digest", "hexdigest", "update"}),
+_FLOATS = Domain(frozenset({float}), LARGEST_COUNT)
+_WITHOUT_ARGUMENTS: dict[tuple[type | None, str], Domain] = {
+    (bytes, "hex"): ASCII_TEXT,
+    (int, "bit_count"): COUNTS,
+    (int, "bit_length"): COUNTS,
+    (datetime, "isoformat"): ASCII_TEXT,
+    (timedelta, "total_seconds"): _FLOATS,
+    (HASH, "digest"): ANY_BYTES,
+    (HASH, "hexdigest"): ASCII_TEXT,
 }
-"""The methods of which samples show the class of each result, and each exception."""
-_ATTRIBUTES: dict[type | None, tuple[str, ...]] = {
-    datetime: ("year", "month", "day", "hour", "minute", "second", "microsecond"),
-    timedelta: ("days", "seconds", "microseconds"),
-    UUID: ("hex", "bytes"),
+"""The methods that raise nothing if they get no arguments, with the domains of their results."""
+_ATTRIBUTES: dict[tuple[type | None, str], Domain] = {
+    **{(datetime, it): COUNTS for it in ("year", "month", "day", "hour", "minute", "second")},
+    **{(timedelta, it): COUNTS for it in ("days", "seconds", "microseconds")},
+    (UUID, "hex"): ASCII_TEXT,
 }
 _CODECS = ("utf-8", "ascii", "iso8859-1")
 _HANDLERS = ("strict", "ignore", "replace", "backslashreplace")
@@ -72,10 +89,13 @@ def _attribute(value: Unknown, name: str) -> Any:
         return real_call(getattr, own, name)
     if own.kind is None:
         refuse()
-    real_call(getattr, own.domain.usual_samples()[0], name)
-    if name in _ATTRIBUTES.get(own.kind, ()):
-        return by_samples(name, operator.attrgetter(name), own)
-    return partial(call_method, own, name)
+    if (own.kind, name) in _ATTRIBUTES:
+        return result_of(name, (own,), _ATTRIBUTES[own.kind, name])
+    if type(getattr(own.kind, name, None)) is MethodDescriptorType:
+        return partial(call_method, own, name)
+    if not hasattr(own.kind, name):
+        real_call(getattr, own.domain.usual_samples()[0], name)
+    return refuse()
 
 
 def call_method(value: Any, name: str, /, *arguments: Any, **keywords: Any) -> Any:
@@ -86,19 +106,47 @@ def call_method(value: Any, name: str, /, *arguments: Any, **keywords: Any) -> A
         return getattr(own, name)(*values[: len(arguments)], **named)
 
     given = arguments_of((value, *arguments, *keywords.values()))
-    kind = domain(given[0]).kind
-    if kind in TEXTS and name in ("encode", "decode"):
-        codec_of(*arguments, **keywords)
-    if name in ("strftime", "isoformat", "hex") and Unknown in map(type, given[1:]):
+    own, *others = given
+    kind = domain(own).kind
+    if not all(map(_is_plain, given)):
         refuse()
-    if name in _METHODS.get(kind, ()) and (Unknown in map(type, given) or kind not in TEXTS):
-        return by_samples(f"{name}{[*keywords]}", method, *given)
-    if kind not in TEXTS or not all(map(_is_plain, given)):
-        refuse()
-    if not any(type(each) is Unknown or _has_unknown(each) for each in given):
+    if kind in TEXTS and not _has_unknown(given):
         result = real_call(method, *given)
         return sequence(result) if type(result) is list else result
-    return _of_text(name, method, given, keywords)
+    if (kind, name) in _WITHOUT_ARGUMENTS and not others:
+        values = _WITHOUT_ARGUMENTS[kind, name]
+        return Unknown.of(values) if kind is HASH else result_of(name, given, values)
+    if (kind, name) in ((str, "encode"), (bytes, "decode")):
+        return recoded(own, *codec_of(*arguments, **keywords))
+    if kind in TEXTS:
+        return _of_text(name, method, given, keywords)
+    return _of_object(own, name, others) if type(own) is Unknown and not keywords else refuse()
+
+
+def _of_object(own: Unknown, name: str, others: list[Any]) -> Any:
+    """Call a method of a digest or of a date."""
+    kind = own.kind
+    match name, others:
+        case "update", [data] if kind is HASH:
+            return None if domain(data).kind is bytes else reject(hashlib.sha256, others)
+        case "timestamp", [] if kind is datetime:
+            return timestamp(own)
+        case "strftime", [template] if kind is datetime:
+            return date_as_text(own, template)
+        case _:
+            return refuse()
+
+
+def recoded(text: Any, codec: str, errors: str) -> Unknown:
+    """`str.encode` or `bytes.decode`, with the result of `codec_of`."""
+    own = domain(text)
+    if not own.is_ascii and errors == "strict":
+        if own.kind is str:
+            may_raise(UnicodeEncodeError(codec, "\ud800", 0, 1, "not in the codec"), text, codec)
+        elif codec != "iso8859-1":
+            may_raise(UnicodeDecodeError(codec, b"\xff", 0, 1, "not in the codec"), text, codec)
+    values = Domain(TEXTS - own.kinds, is_ascii=own.is_ascii)
+    return result_of("recoded", (text, codec, errors), values)
 
 
 def _is_plain(value: Any) -> bool:
@@ -111,19 +159,25 @@ def _has_unknown(value: Any) -> bool:
 
 def _of_text(name: str, method: Any, given: tuple[Any, ...], keywords: dict[str, Any]) -> Any:
     text, *arguments = given
-    if name not in (*_TESTS_OF_CHARACTERS, *_TAKING_APART, "startswith", "endswith"):
-        refuse()
-    sampled(name, method, given)
-    if type(text) is not Unknown or Unknown in map(type, arguments):
-        is_test = name in ("startswith", "endswith")
-        return remembered((name, identity(given)), RUN.guess) if is_test else refuse()
-    if name in _TESTS_OF_CHARACTERS:
-        return has_part(text, name)
-    if name in ("startswith", "endswith"):
-        if len(arguments) > 1 or _has_unknown(arguments[0]):
-            refuse()
-        parts = arguments[0] if type(arguments[0]) is tuple else arguments
+    kinds = domain(text).kinds
+    is_test = name in ("startswith", "endswith") and len(arguments) == 1
+    parts = arguments[0] if is_test and type(arguments[0]) is tuple else arguments
+    takes_texts = not keywords and all(domain(each).kinds == kinds for each in parts)
+    if takes_texts and len(arguments) in _OF_TEXTS.get(name, ()):
+        values = reduce(operator.or_, map(domain, given))
+        return result_of(name, given, COUNTS if name in _SEARCHES else values)
+    if takes_texts and is_test:
+        if type(text) is not Unknown or _has_unknown((*parts,)):
+            return remembered((name, identity(given)), RUN.guess)
         return any(_has_end(text, name, each) for each in parts)
+    if name in _TESTS_OF_CHARACTERS and not arguments:
+        return has_part(text, name)
+    if name not in _TAKING_APART:
+        is_listed = is_test or name in _OF_TEXTS
+        reject(method, given) if is_listed else refuse()
+    if _has_unknown((*arguments,)) or (name == "splitlines" and arguments):
+        refuse()
+    real_call(method, text.kind(), *arguments)  # only the arguments can make these methods raise
     names = ("sep", "maxsplit")[: len(arguments) - len(keywords)]
     options = dict(zip((*names, *keywords), arguments, strict=True))
     return _TAKING_APART[name](text, name, **options)
@@ -211,7 +265,8 @@ def contains(value: Any, part: Any) -> bool:
         refuse()
     if Unknown not in (type(text), type(part)):
         return bool(real_call(operator.contains, text, part))
-    sampled("in", operator.contains, (text, part))
+    if domain(part).kinds != domain(text).kinds:
+        reject(operator.contains, (text, part))
     return remembered(("in", identity((text, part))), RUN.guess)
 
 
@@ -219,8 +274,12 @@ def element(value: Any, key: Any) -> Any:
     """A subscript of a text."""
     text = text_of(value)
     if type(key) is slice:
-        bounds = key.start, key.stop, key.step
-        return by_samples("slice", lambda own, *it: own[slice(*it)], text, *bounds)
+        given = text, *arguments_of((key.start, key.stop, key.step))
+        if not all(domain(each).kind in (int, bool, NoneType) for each in given[1:]):
+            reject(lambda own, *bounds: own[slice(*bounds)], given)
+        if given[-1] is not None and not given[-1]:
+            raise deliberate(ValueError("slice step cannot be zero"))
+        return result_of("slice", given, domain(text))
     position = index_term(key)
     length = index_term(size_of(text))
     if not RUN.decide((-length <= position) & (position < length)):

@@ -1,5 +1,6 @@
 """The values that Hypothesis draws for the functions of `programs`, by a parameter's name."""
 
+import math
 from collections.abc import Callable
 
 from hypothesis import strategies as st
@@ -13,6 +14,10 @@ _COUNTS = st.dictionaries(_SMALL, _SMALL, max_size=3)
 _ANY = st.one_of(
     _ATOM, _NUMBERS, st.tuples(_ATOM, _ATOM), _COUNTS, st.frozensets(_SMALL, max_size=1)
 )
+_ODD_NUMBERS = st.sampled_from([2**63, -(2**64), 10**400, -1e300, 5e-324, math.inf, math.nan])
+_SPECIFICATION = st.from_regex(r"(.?[<=^])?[+#z]?(0|12)?,?(\.[03])?[bcdefgnosx%]?", fullmatch=True)
+_FIELD = st.from_regex(r"\{(0(\[6\]|\.real)?)?(![rsa])?(:(\{1\}|é>9|d|c|\.1f))?\}", fullmatch=True)
+_OLD_FIELD = st.from_regex(r"%(\(a\))?[-+0]?(\*|9)?(\.2)?[acdefirsx]", fullmatch=True)
 
 KNOWN = {
     **dict.fromkeys(("i", "j", "k"), _SMALL),
@@ -20,6 +25,11 @@ KNOWN = {
     **dict.fromkeys(("xs", "ys"), _NUMBERS),
     **dict.fromkeys(("s", "t"), _TEXT),
     **dict.fromkeys(("f", "g"), _FLOAT),
+    "argument": st.one_of(_ATOM, _ODD_NUMBERS, st.text(max_size=2), st.tuples(_TEXT, _ATOM)),
+    "handler": st.sampled_from(["strict", "ignore", "replace", "backslashreplace"]),
+    "specification": _SPECIFICATION,
+    "template": _FIELD,
+    "old_template": _OLD_FIELD.map(lambda field: f"{field} %s"),
     "atom": _ATOM,
     "bound": st.none() | _SMALL,
     "counts": _COUNTS,
@@ -33,6 +43,12 @@ def unknown_values(record: type, draft: type) -> dict[str, st.SearchStrategy[obj
     fields = st.integers(0, 3), st.sampled_from("xy")
     return {
         **dict.fromkeys(("a", "b"), st.integers(-4, 12)),
+        "any_text": st.text(st.characters()) | st.text("01-_.e ") | st.just("1" * 5000),
+        "ascii_text": st.text(st.characters(codec="ascii")),
+        "any_bytes": st.binary(),
+        "any_float": st.floats(),
+        "any_integer": st.integers() | st.integers(-(10**400), 10**400),
+        "large": st.integers(-(2**64), 2**64) | st.floats(-(2.0**64), 2.0**64),
         "log": st.lists(st.builds(record, *fields), max_size=6),
         "drafts": st.lists(st.builds(draft, *fields), max_size=6),
     }

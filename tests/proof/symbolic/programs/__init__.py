@@ -16,6 +16,6 @@ FOLLOWED = ("scalars", "lists", "loops", "objects", "texts", "subsets", "orders"
 REFUSED = ("refused", "hidden_state", "refused_values")
 DRAWN = ("of_sequences", "of_mappings", "of_iterators", "of_functions", "of_objects")
 DRAWN += ("of_environment",)
-DRAWN += ("unknowns", "unknown_containers", "codecs")
+DRAWN += ("unknowns", "unknown_containers", "codecs", "wide")
 if sys.version_info >= (3, 15):
     FOLLOWED += ("newest",)

@@ -33,7 +33,7 @@ def state_machine(table: dict[str, Any], text: str) -> object:
     if len(words) == 2 and words[0] == "get":
         return table.get(words[1])
     name, _, number = text.partition("+")
-    if name in table and number.isdecimal():
+    if name in table and number.isdecimal() and len(number) < 10:
         table[name + "!"] = str(int(number))
         del table[name]
     return json.loads(json.dumps(table, sort_keys=True)), text[0] if text else None

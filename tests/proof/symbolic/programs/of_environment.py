@@ -29,7 +29,7 @@ def with_an_argument(function: Any, i: int, s: str) -> object:
     return attempt(function, s if function is time.strftime else i)
 
 
-@for_each(random.randint, random.randrange, random.uniform, random.gauss, random.triangular)
+@for_each(random.randint, random.randrange, random.uniform, random.gauss)
 def between(function: Any, i: int, j: int, f: float) -> object:
     return attempt(function, i, j), attempt(function, i, f % 4)
 

@@ -5,15 +5,20 @@ import copy
 import itertools
 import json
 import pickle
+import random
 import threading
+import time
+import uuid
 from collections import Counter, OrderedDict, deque
 from dataclasses import asdict, dataclass
+from datetime import datetime, timedelta
 from typing import Any
 
 from tests.proof.symbolic.programs import records
 from tests.proof.symbolic.programs.records import Log, Role
 
 # ruff: noqa: S307 - they decode what was just encoded
+# ruff: noqa: S311 - no secret is drawn
 
 _PEERS = frozenset({1, 2, 3})
 _NO_OP = object()
@@ -246,3 +251,86 @@ class Fragile:
 
 def text_of_an_element_that_may_raise(log: Log) -> object:
     return f"log {[Fragile(each.term) for each in log]}"
+
+
+def character_in_a_template(text: str) -> object:
+    return "{0[6]}".format(text)  # noqa: UP030, UP032  # refused
+
+
+def width_that_varies(a: int, b: int) -> object:
+    return f"{a:{b}}"  # refused
+
+
+def attribute_that_is_not_listed(date: Any) -> object:
+    return date.tzinfo  # refused
+
+
+def part_of_a_number(a: int) -> object:
+    return a.real  # refused
+
+
+def bytes_of_an_identifier() -> object:
+    return uuid.uuid4().bytes  # refused
+
+
+def long_sleep(a: int) -> None:
+    time.sleep(a)  # refused
+
+
+def many_random_bits() -> object:
+    return random.getrandbits(128)  # refused
+
+
+def random_backoff(a: int) -> object:
+    return random.randint(a, 2 * a)  # refused
+
+
+def tiny_rate() -> object:
+    return random.expovariate(1e-320)  # refused
+
+
+def doubled_period(date: Any) -> object:
+    period = date - datetime.now()
+    return period + period  # refused
+
+
+def postponed_date(date: Any) -> object:
+    return date + timedelta(days=36_000)  # refused
+
+
+def text_of_any_integer(any_integer: int) -> object:
+    return f"{[any_integer]}"  # refused
+
+
+def text_repeated_at_will(a: int) -> object:
+    return "-" * a  # refused
+
+
+def data_nested_again_and_again(table: dict[str, Any], a: int) -> None:
+    for _ in range(a):
+        table["backup"] = copy.deepcopy(table)  # refused
+
+
+def tuple_nested_again_and_again(history: list[Any]) -> object:
+    for _ in range(17):
+        history.append(0)
+        history.append((history[-1],))
+    return repr(history)  # refused
+
+
+def element_changed_by_another_name(table: dict[str, Any]) -> object:
+    inner: list[object] = []
+    table["x"] = inner
+    inner.append(_NO_OP)
+    return pickle.dumps(table)  # refused
+
+
+def position_of_a_wrong_character(text: str) -> object:
+    try:
+        return text.encode("ascii")
+    except UnicodeEncodeError as error:
+        return error.start  # refused
+
+
+def hidden_attribute_of_a_template(text: str) -> object:
+    return "{.__class__.__name__}".format(text)  # noqa: UP032  # refused

@@ -118,15 +118,15 @@ def assignment_expression(a: int, b: int) -> object:
 
 def clocks_and_chance(a: int) -> object:
     deadline = time.monotonic() + random.uniform(1, 2)  # noqa: S311
-    return time.monotonic() > deadline, random.randint(a, 2) <= 2  # noqa: S311
+    return time.monotonic() > deadline, random.randint(max(a, -9), 2) <= 2  # noqa: S311
 
 
 def negative_shift(a: int) -> object:
-    return 1 << a
+    return 1 << min(a, 60)
 
 
 def rounding(a: int, flag: bool) -> object:
-    return round(a), round(a, 1), round(a, -1), +flag  # noqa: RUF057
+    return round(a), round(a, 1), +flag  # noqa: RUF057
 
 
 def stand_ins_hide_their_attributes(a: int, role: Role) -> object:

@@ -46,15 +46,6 @@ def class_changed_in_a_loop(table: dict[str, Any], a: int) -> object:
     return table.get("a", "").upper()
 
 
-def list_changed_by_another_name(table: dict[str, Any], a: int) -> object:
-    terms: list[int] = []
-    table["a"] = terms
-    stored = table["a"]
-    before = bool(stored)
-    terms.append(a)
-    return before, bool(stored)
-
-
 def counting(tally: dict[str, int], line: str, a: int) -> object:
     tally[line] += a
     return a / tally["a"]

@@ -2,11 +2,14 @@
 
 import hashlib
 import math
+import random
 import zlib
-from datetime import timedelta
+from datetime import datetime, timedelta
 from typing import Any
 
 from tests.proof.symbolic.drawn import for_each
+
+# ruff: noqa: S311 - no secret is drawn
 
 
 def _apply(name: str, one: Any, other: Any) -> object:
@@ -56,12 +59,14 @@ def text_and_constant(name: str, line: str, atom: object) -> object:
 
 @for_each("+", "-", "<", "==")
 def dates(name: str, date: Any, atom: object) -> object:
-    later = date + timedelta(seconds=5)
+    later = datetime.now() + timedelta(seconds=5)
     return (later - date).total_seconds(), _apply(name, later, date if atom else None)
 
 
-def period_of_a_float(now: float, date: Any) -> object:
-    return (date + timedelta(seconds=now)).isoformat(), date.year
+def period_of_a_float(date: Any) -> object:
+    later = datetime.now() - timedelta(seconds=random.uniform(1, 2), days=random.randint(0, 9))
+    now = datetime.now()
+    return later.isoformat(), date.year, now.timestamp(), now.strftime("%c"), f"{now:%H}"
 
 
 def powers(a: int, f: float) -> object:
@@ -69,7 +74,7 @@ def powers(a: int, f: float) -> object:
 
 
 def powers_of_integers(a: int, i: int) -> object:
-    return i ** (a * 100), 1 << a
+    return i ** (a * 100), 1 << min(a, 60)
 
 
 @for_each(int, float, round, math.floor, math.ceil, abs, bool, math.isnan, math.isfinite)
