@@ -3,8 +3,10 @@
 That is enough to tell which operations on them can raise an exception.
 """
 
+import copyreg
 import hashlib
 import math
+import sys
 from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
@@ -155,7 +157,7 @@ def domain_of_constant(value: Any) -> Domain:
     if kind is datetime and value.tzinfo is not None:
         kind = AwareDatetime if type(value.tzinfo) is type(UTC) else AnyObject
     elif kind not in SCALARS:
-        return PLAIN if isinstance(value, Enum) and not has_special_methods(kind) else ANYTHING
+        return PLAIN if isinstance(value, Enum) and is_plain_class(kind) else ANYTHING
     bound = magnitude(value) if kind in NUMBERS else 0.0
     return Domain(frozenset({kind}), bound, kind not in TEXTS or value.isascii())
 
@@ -165,9 +167,18 @@ def magnitude(number: float) -> float:
     return float(abs(number)) if abs(number) < 2**1023 else math.inf
 
 
+def is_plain_class(kind: type) -> bool:
+    """Whether Python shows and copies an instance by its default rules, and `pickle` finds it."""
+    found: object = sys.modules.get(kind.__module__)
+    for name in kind.__qualname__.split("."):
+        found = getattr(found, name, None)
+    return found is kind and kind not in copyreg.dispatch_table and not has_special_methods(kind)
+
+
 def has_special_methods(kind: type) -> bool:
     """Whether showing, comparing or copying an instance may run the user's code."""
     members = (each for base in kind.__mro__ for each in vars(base).items())
     special = (it for name, it in members if name.startswith("__") and name not in _OF_MAKING)
-    codes = (each.__code__ for each in special if type(each) is FunctionType)
+    functions = (it.__func__ if type(it) is staticmethod else it for it in special)
+    codes = (each.__code__ for each in functions if type(each) is FunctionType)
     return any(each.co_filename in RUN.files for each in codes)

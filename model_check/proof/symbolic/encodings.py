@@ -352,6 +352,7 @@ class _Json:
 
     def _opaque(self, value: Opaque, is_there: bool) -> Opaque:
         kind = value.kind
+        may_be_too_long(value)  # its keys become texts
         if kind is not None and not issubclass(kind, (list, tuple, dict, *_JSON_SCALARS)):
             self._fail(kind.__name__, is_there)
         is_sortable = len(value.keys.kinds) < 2 or not self._sorts_keys

@@ -127,6 +127,8 @@ def _seed(a: object = None) -> None:
     """`random.seed`. The proof covers every seed."""
     if not isinstance(a, int | float | str | bytes | None):
         raise deliberate(TypeError("the seed must be None, a number, a string or bytes"))
+    if isinstance(a, str):
+        RUN.models.called(a.encode)  # this raises for a surrogate
 
 
 def _sleep(seconds: Any, /) -> None:

@@ -2,7 +2,7 @@
 
 import math
 from collections import defaultdict
-from dataclasses import is_dataclass, replace
+from dataclasses import fields, is_dataclass, replace
 from functools import partial, reduce
 from itertools import islice
 from operator import or_
@@ -31,7 +31,7 @@ from model_check.proof.symbolic.domains import (
     Domain,
     domain_of_constant,
     domain_of_data,
-    has_special_methods,
+    is_plain_class,
     magnitude,
 )
 from model_check.proof.symbolic.growth import weights
@@ -150,11 +150,11 @@ def domain_of_term(term: Sym) -> Domain:
 
 
 def _of_data(value: Description) -> Domain:
-    if isinstance(value, Opaque):
+    if isinstance(value, Opaque) and (value.kind is not defaultdict or value.default):
         inner = [value.values, value.keys]
     elif isinstance(value, Rows):
         inner = [*map(domain_of, value.forms)]
-    elif isinstance(value, Compound | Subset) and _is_plain_kind(value.kind):
+    elif isinstance(value, Compound | Subset) and _has_plain_class(value):
         is_built_in = value.kind in COLLECTIONS
         inner = [*map(domain_of, value.parts), *map(_of_key, value.keys if is_built_in else ())]
     else:
@@ -162,9 +162,14 @@ def _of_data(value: Description) -> Domain:
     return domain_of_data(inner)
 
 
-def _is_plain_kind(kind: object) -> bool:
+def _has_plain_class(value: Compound | Subset) -> bool:
+    kind = value.kind
     if kind in COLLECTIONS or kind is AnyOrder:
         return True
-    if not isinstance(kind, type) or "<locals>" in kind.__qualname__:
+    if not isinstance(kind, type):
         return False
-    return (is_dataclass(kind) or hasattr(kind, "_fields")) and not has_special_methods(kind)
+    if is_dataclass(kind):  # showing it fails if a field was never set
+        is_whole = all(each.name in value.keys for each in fields(kind))
+    else:
+        is_whole = issubclass(kind, tuple) and hasattr(kind, "_fields")
+    return is_whole and is_plain_class(kind)

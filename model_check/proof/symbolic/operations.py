@@ -44,7 +44,8 @@ _OF_THE_INTERPRETER = frozenset(
 )
 """The attributes that lead to rewritten code, or to state that no description has."""
 _OF_MODELS = f"{__package__}.python_"
-_HOOKED = frozenset({"args", "gap", "gap_end", "members", "rows"})
+_OF_UNICODE_ERRORS = ("encoding", "end", "object", "reason", "start")
+_HOOKED = frozenset({*_OF_UNICODE_ERRORS, "args", "gap", "gap_end", "members", "rows"})
 """The other attributes that `attribute` checks: those of exceptions, and of `python_containers`."""
 _CONSTRUCTORS = ("__init__", "__post_init__")
 _CACHED_INTEGERS = range(-5, 257)
@@ -143,7 +144,7 @@ def attribute(thing: Any, name: str) -> Any:
         RUN.refuse(
             f"the attribute `{name}`", "Pass the value as an argument, or keep it in `self`."
         )
-    is_argument = name == "args" or (issubclass(kind, UnicodeError) and name in vars(kind))
+    is_argument = name == "args" or (issubclass(kind, UnicodeError) and name in _OF_UNICODE_ERRORS)
     if is_argument and issubclass(kind, BaseException) and not has_real_arguments(thing):
         RUN.refuse(f"`{name}` of this {kind.__name__}", "Tell exceptions apart by their classes.")
     if kind.__module__.startswith(_OF_MODELS) and _is_internal(thing, name):

@@ -4,12 +4,15 @@ A text with an unknown in it is `Unknown`, so no comparison with it is silently 
 as ``__repr__`` of the user's classes are still called, since they may raise or change something.
 """
 
+import inspect
 import operator
 import re
 from collections.abc import Callable, Iterable, Iterator
-from dataclasses import replace
+from dataclasses import fields as fields_of
+from dataclasses import is_dataclass, replace
 from enum import Enum
 from string import Formatter
+from types import MemberDescriptorType
 from typing import Any
 
 from model_check.proof.interpreter.terms import ONE, TRUE, disjunction, term_of
@@ -86,9 +89,21 @@ def show(*values: object, **_: object) -> None:
                 _show_rows(part)
             elif type(part) in (Unknown, Encoded, Choice):
                 _require_shown_plainly(part)
+            elif is_dataclass(type(part)):
+                _require_fields(part)
             for name in _SHOWING:
                 if _own_method(part, (name,)):
                     _show_by(part, name)
+
+
+def _require_fields(value: Any) -> None:
+    """Refuse a dataclass whose `repr` would miss a field, or would compute one."""
+    for name in (each.name for each in fields_of(value) if each.repr):
+        member = inspect.getattr_static(value, name, _AGAIN)
+        is_slot = type(member) is MemberDescriptorType
+        is_computed = member is _AGAIN or inspect.isdatadescriptor(member)
+        if not hasattr(value, name) if is_slot else is_computed:
+            RUN.refuse(f"the text of a dataclass that does not hold `{name}`", "Set that field.")
 
 
 def _show_by(value: object, name: str) -> None:

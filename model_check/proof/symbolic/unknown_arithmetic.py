@@ -167,8 +167,8 @@ def _signed(name: str, value: Unknown) -> Any:
     function = getattr(operator, name)
     if type(own) is not Unknown:
         return real_call(function, own)
-    if not own.domain.is_typed:
-        refuse()
+    if own.kind not in NUMBERS:
+        reject(function, (own,))
     usual_results(function, (own,))
     found = replace(own.domain, bound=own.domain.bound + (name == "invert"))
     return remembered((name, own.identity), partial(Unknown.of, found))

@@ -9,8 +9,8 @@ import random
 import threading
 import time
 import uuid
-from collections import Counter, OrderedDict, deque
-from dataclasses import asdict, dataclass
+from collections import Counter, OrderedDict, deque, namedtuple
+from dataclasses import asdict, dataclass, field
 from datetime import datetime, timedelta
 from typing import Any
 
@@ -334,3 +334,21 @@ def position_of_a_wrong_character(text: str) -> object:
 
 def hidden_attribute_of_a_template(text: str) -> object:
     return "{.__class__.__name__}".format(text)  # noqa: UP032  # refused
+
+
+@dataclass
+class Unfinished:
+    term: int
+    vote: int = field(init=False)
+
+
+def text_of_an_unset_field(a: int) -> object:
+    return f"state {Unfinished(a)}"  # refused
+
+
+_Pair = namedtuple("Couple", "term index")  # type: ignore[name-match]
+
+
+def element_that_pickle_cannot_find(table: dict[str, Any], a: int) -> object:
+    table["x"] = _Pair(a, 0)
+    return pickle.dumps(table)  # refused
