@@ -31,9 +31,9 @@ def refuse_format(*_: object) -> NoReturn:
 
 
 def _domain(value: Any) -> Domain:
-    is_scalar = type(value) in (Choice, Number, Unknown) or (
-        issubclass(type(value), StandIn) and value.__class__ in TEXTS
-    )
+    if not issubclass(type(value), StandIn):
+        return domain(value)
+    is_scalar = type(value) in (Choice, Number, Unknown) or value.__class__ in TEXTS
     return domain_of(value.description()) if is_scalar else ANYTHING
 
 
