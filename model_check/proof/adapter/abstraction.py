@@ -171,7 +171,7 @@ class Abstraction:
 
     def _show(self, node: int, shape: Shape, basics: Sym) -> Shown:
         def show(assumed: Sym) -> Shown:
-            shown = cases.shown(self.names, node, shape, assumed)
+            shown = cases.shown(self._subject, self.names, node, shape, assumed)
             # Each role needs an invariant of its own, and so a shape of its own.
             of_role = unknowns_in(shown.view.role) if shown.view else ()
             version = self.layout.version

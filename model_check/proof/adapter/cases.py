@@ -7,11 +7,12 @@ from any state with the whole invariant, which `induction` finds out.
 
 from collections.abc import Callable, Hashable, Iterator
 from dataclasses import dataclass
-from functools import cache, lru_cache, partial
+from functools import lru_cache, partial
 from typing import Any, NamedTuple
 
 from model_check.proof.adapter.loading import Subject
 from model_check.proof.adapter.names import ServerNames
+from model_check.proof.adapter.plain_data import require_json
 from model_check.proof.adapter.shapes import Shape
 from model_check.proof.adapter.steps import started, take_step
 from model_check.proof.adapter.views import ServerView, server_view, with_view_terms
@@ -25,9 +26,9 @@ from model_check.proof.symbolic.descriptions import (
     OneOf,
     with_terms,
 )
-from model_check.proof.symbolic.execution import CHANGE_WHILE_SHOWN, RUN, Branch, Path
+from model_check.proof.symbolic.execution import RUN, Branch, Path
 from model_check.proof.symbolic.formulas import Replacer, unknown, unknowns_in
-from model_check.proof.symbolic.heap import built, built_as_input
+from model_check.proof.symbolic.heap import built, built_as_input, copy_described
 
 COMMAND = OneOf(unknown("command")(), (), may_be_text=True)
 INDEX = Integer(unknown("index")())
@@ -158,32 +159,28 @@ class Shown(NamedTuple):
         return Shown(with_view_terms(self.view, new), new(self.facts), self.failing, branches)
 
 
-@cache
-def _changes_by_fingerprint(shape: Shape) -> list[Path]:
-    """The paths on which `AdapterServer.fingerprint` changes a server. It is no step of the Raft,
-    so whatever else it does is left to `conform`."""
-
-    def fingerprint() -> None:
-        server = built(shape.description)
-        with reading_only(Snapshot(server).objects):
-            RUN.models.called(server.fingerprint)
-
+def _failing_between_steps(subject: Subject, shape: Shape, assumed: Sym) -> list[Path]:
+    """The paths on which the host's calls between two steps are refused, or raise."""
     assumptions = dict(RUN.assumptions)
-    paths = _paths(shape.domain, fingerprint, (shape.signature, "fingerprint"))
+    scope = shape.signature, assumed is shape.domain, "between steps"
+    paths = _paths(assumed, lambda: subject.call_between_steps(built(shape.description)), scope)
     RUN.assumptions = assumptions
-    return [each for each in paths if getattr(each.error, "what", None) == CHANGE_WHILE_SHOWN]
+    return [each for each in paths if each.error]
 
 
-def shown(names: ServerNames, node: int, shape: Shape, assumed: Sym) -> Shown:
+def shown(subject: Subject, names: ServerNames, node: int, shape: Shape, assumed: Sym) -> Shown:
     """Run `AdapterServer.state` on a shape."""
     ranks = {each: names.rank(each, node) for each in names.nodes}
 
     def show() -> ServerView:
         server = built(shape.description)
         with reading_only(Snapshot(server).objects):
-            return server_view(RUN.models.called(server.state), ranks)
+            state = RUN.models.called(server.state)
+            view = server_view(state, ranks)
+            require_json(copy_described(state), "`state`")
+            return view
 
-    changes = _changes_by_fingerprint(shape)
+    changes = _failing_between_steps(subject, shape, assumed)
     paths = _paths(assumed, show, (shape.signature, assumed is shape.domain))
     good = [each for each in paths if not each.error]
     view = good[-1].value if good else None

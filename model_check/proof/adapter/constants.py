@@ -60,6 +60,14 @@ def _is_foreign(module: object) -> bool:
     return _is_standard(module) or str(module).startswith("model_check.proof.symbolic")
 
 
+def _is_users(module: object) -> bool:
+    """Whether a module is neither Python's, nor raft-ref's, nor of an installed package."""
+    names = vars(module) if type(module) is ModuleType else {}
+    name, file = str(names.get("__name__")), names.get("__file__")
+    is_ours = name.partition(".")[0] in ("raft_ref", "model_check", "spec")
+    return type(file) is str and "-packages" not in file and not (is_ours or _is_standard(name))
+
+
 def _names_in(code: CodeType) -> Iterator[str]:
     yield from code.co_names
     for constant in code.co_consts:
@@ -75,6 +83,8 @@ class _Walk:
         self._waiting: dict[str, object] = {}
         self._known: dict[int, tuple[object, str]] = {}
         """By id: each value that was met, which keeps that id in use, and its digest."""
+        self._own_modules = [vars(it) for it in [*sys.modules.values()] if _is_users(it)]
+        """Their globals. A function may import one itself, or find it in an attribute."""
 
     def add(self, name: str, value: object) -> None:
         """Note a constant that is to be visited."""
@@ -113,8 +123,8 @@ class _Walk:
             yield self._digest((value.func, value.args, value.keywords))
         elif kind is property:
             yield self._digest((value.fget, value.fset))
-        elif kind is cached_property:  # the prover puts its function into a `partial`
-            yield self._digest(value.func.args[-1] if type(value.func) is partial else value.func)
+        elif kind is cached_property:
+            yield self._digest(value.func)
         elif _is_foreign(kind.__module__) and (callable(value) or kind is classmethod):
             # The prover wraps some functions in C, so only their names count.
             wrapped = getattr(value, "__wrapped__", None)
@@ -151,7 +161,7 @@ class _Walk:
 
     def _add_globals(self, function: FunctionType) -> None:
         names = {*_names_in(function.__code__)}
-        scopes = [function.__globals__]
+        scopes = [function.__globals__, *self._own_modules]
         for scope in scopes:
             is_all = not names.isdisjoint(_BY_COMPUTED_NAME)
             for name, value in [*scope.items()]:

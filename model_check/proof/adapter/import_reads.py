@@ -1,19 +1,24 @@
 """Notes what a user's modules read from outside while they are imported.
 
 The proof takes the result for a constant. That is wrong for a value that the next process does not
-get again, such as the time: it is *varying*. An environment variable or a file is an *input*, which
-the user sets. Like an option, it limits what the proof is about.
+get again, such as the time: it is *varying*. An environment variable, a file or a fact about the
+machine is an *input*. Like an option, it limits what the proof is about. A call in C that is not
+listed as pure or as an input counts as varying.
 """
 
 import ast
 import os
-import re
+import sys
 from collections.abc import Iterator
-from functools import cache
+from contextlib import contextmanager
+from functools import cache, partial
+from itertools import takewhile
 from pathlib import Path
-from types import FrameType
+from traceback import walk_stack
+from types import CodeType, FrameType, FunctionType, MethodType, ModuleType
 from typing import Any
 
+from model_check.proof.symbolic.environment import Source
 from model_check.proof.symbolic.execution import RUN, Place
 from raft_ref.entry.definitions import is_library
 
@@ -34,10 +39,58 @@ _VARYING = {
 _ONLY_SHOW = frozenset(
     {"print", "seed", "basicConfig", "debug", "info", "warning", "error", "critical", "log"}
 )
-_HELPERS = re.compile(
-    r"(os|_collections_abc|collections|pathlib|configparser|codecs)\b|model_check.*\.environment$"
+_IN_A_TEXT = _CLOCKS | {"getpid", "now", "strftime", "isoformat", "str", "int", "round", "format"}
+"""The calls that may stand within one that only shows its arguments."""
+_PURE_MODULES = frozenset(
+    str.split(
+        "abc annotationlib array ast base64 binascii bisect blake2 builtins codecs "
+        "collections contextlib contextvars copy copyreg csv dataclasses datetime decimal "
+        "enum fractions functools hashlib heapq itertools json math md5 numbers opcode "
+        "operator pickle queue re sha1 sha2 sha3 sre stat statistics string struct textwrap "
+        "tomllib types typing unicodedata zlib"
+    )
 )
-"""The modules that read on behalf of their caller. The others read for their own sake."""
+"""Without a leading underscore, the modules whose functions in C depend only on their arguments,
+but for those in `_VARYING`, `_INPUTS` and `_IMPURE`."""
+_PURE_FUNCTIONS = frozenset(
+    str.split(
+        "fspath _path_normpath _path_splitroot_ex intern exit exc_info exception _getframe "
+        "_getframemodulename getrecursionlimit setrecursionlimit getfilesystemencoding "
+        "allocate_lock lock RLock get_ident sleep Random text_encoding StringIO BytesIO ref "
+        "proxy warn _filters_mutated _filters_mutated_lock_held _acquire_lock _release_lock "
+        "register"
+    )
+)
+"""Further such functions and classes in C, with all methods of the classes."""
+_IMPURE = ("input", "breakpoint")
+_INPUTS = {
+    **dict.fromkeys(
+        str.split(
+            "open open_code FileIO TextIOWrapper BufferedReader BufferedWriter _IOBase stat lstat "
+            "fstat access listdir scandir ScandirIterator DirEntry readlink getcwd mkdir "
+            "_path_exists _path_isdir _path_isfile"
+        ),
+        "the file",
+    ),
+    **dict.fromkeys(
+        str.split("cpu_count sched_getaffinity uname gethostname getuid geteuid isatty"),
+        "the fact about the machine",
+    ),
+}
+"""By the name of a function or a class in C, the words for what it reads."""
+_FOR_THEIR_OWN_SAKE = frozenset(
+    str.split(
+        "abc annotationlib collections copy dataclasses enum functools inspect logging re "
+        "threading typing warnings"
+    )
+)
+"""The modules that take an address or read the time, and do not return it. A thread is refused
+when the adapter serves."""
+_OWN_PACKAGES = ("model_check", "raft_ref")
+_OUTER = "__main__"
+_IMMUTABLE = 1 << 8
+"""The flag of a class that is written in C."""
+_IMPORTING = "<frozen importlib._bootstrap"
 
 
 class ImportReads:
@@ -49,24 +102,61 @@ class ImportReads:
         """The name of the module in each file that has a varying read."""
         self.inputs: dict[str, None] = {}
         """Words for each input."""
+        self.is_on = True
 
-    def note(self, frame: FrameType, event: str, called: Any) -> None:
-        """Take an event of `sys.setprofile`."""
-        if event == "call" and frame.f_code.co_qualname == "_Environ.__getitem__":
-            self._note_input(frame, "the environment variables")
-        if event != "c_call":
+    @contextmanager
+    def watching(self) -> Iterator[None]:
+        """Within this, calls are noted as long as it `is_on`."""
+        monitoring = sys.monitoring
+        tool = max(each for each in range(5) if monitoring.get_tool(each) is None)
+        monitoring.use_tool_id(tool, __name__)
+        monitoring.register_callback(tool, monitoring.events.CALL, self._on_call)
+        monitoring.set_events(tool, monitoring.events.CALL)
+        try:
+            yield
+        finally:
+            self.is_on = False
+            monitoring.free_tool_id(tool)
+            monitoring.restart_events()
+
+    def _on_call(self, code: CodeType, _: int, function: Any, first: Any) -> object:
+        if not self.is_on:
+            return None
+        frame = sys._getframe(1)
+        module = str(frame.f_globals.get("__name__"))
+        is_provers = module.startswith("model_check") and not module.endswith(".environment")
+        if is_provers or module == "ast" or code.co_filename.startswith(_IMPORTING):
+            return sys.monitoring.DISABLE
+        if code.co_qualname.startswith("_Environ."):
+            self._note_input(_caller(frame), "the environment variables")
+            return None
+        # These call their first argument from C, where there is no event.
+        is_passed_on = any(function is each for each in (map, filter, iter))
+        for each in (function, first) if is_passed_on and callable(first) else (function,):
+            self._note(frame, each)
+        return None
+
+    def _note(self, frame: FrameType, function: Any) -> None:
+        if (origin := _origin(function)) is None:
             return
-        name = called.__qualname__
-        if name == "open":
-            self._note_input(frame, "the file")
-        elif name in _DRAWS and (place := RUN.place()) and "-packages" not in place[0]:
-            self._varying[place] = "a random number that is drawn"
-        elif name in _VARYING and (user := _caller(frame)) and user.f_code.co_name != "__hash__":
-            self._varying[user.f_code.co_filename, user.f_lineno] = _VARYING[name]
-            self._modules[user.f_code.co_filename] = user.f_globals.get("__name__", "")
+        module, name = origin
+        owner = name.partition(".")[0]
+        is_pure = module.lstrip("_") in _PURE_MODULES or owner in _PURE_FUNCTIONS
+        is_listed = name in _VARYING or name in _DRAWS or name in _IMPURE or owner in _INPUTS
+        if (is_pure and not is_listed) or (user := _caller(frame)) is None:
+            return
+        file = user.f_code.co_filename
+        if owner in _INPUTS:
+            self._note_input(user, _INPUTS[owner])
+        elif name in ("hash", "id") and (user.f_code.co_name == "__hash__" or is_library(file)):
+            return
+        else:
+            words = "a random number that is drawn" if name in _DRAWS else _VARYING.get(name)
+            self._varying[file, user.f_lineno] = words or f"a call of `{module}.{name}`"
+            self._modules[file] = user.f_globals.get("__name__", "")
 
-    def _note_input(self, frame: FrameType, what: str) -> None:
-        if user := _caller(frame):
+    def _note_input(self, user: FrameType | None, what: str) -> None:
+        if user:
             line = f"{os.path.basename(user.f_code.co_filename)}:{user.f_lineno}"
             self.inputs[f"{what} that {line} reads"] = None
 
@@ -84,12 +174,47 @@ class ImportReads:
         return {f"{module}.{name}" for module, name in names if name}
 
 
+def _origin(function: Any) -> tuple[str, str] | None:
+    """The module and the qualified name of what a call runs in C; None if that is Python code."""
+    kind = type(function)
+    if kind is partial or kind is MethodType:
+        return _origin(function.func if kind is partial else function.__func__)
+    if kind is FunctionType or kind is Source:
+        return None
+    if issubclass(kind, type):
+        in_c = next(each for each in function.__mro__ if each.__flags__ & _IMMUTABLE)
+        return in_c.__module__, in_c.__name__
+    if kind.__module__ != "builtins":
+        return _origin(kind)
+    owner = getattr(function, "__objclass__", None) or getattr(function, "__self__", None)
+    name = getattr(function, "__name__", "")
+    if owner is None or type(owner) is ModuleType:
+        return getattr(function, "__module__", None) or "builtins", name
+    module, of_class = _origin(owner if isinstance(owner, type) else type(owner)) or ("", "")
+    return module, f"{of_class}.{name}"
+
+
 def _caller(frame: FrameType | None) -> FrameType | None:
     """The frame of the user's code for which ``frame`` works, if it does."""
-    while frame and _HELPERS.match(str(frame.f_globals.get("__name__"))):
+    called = ""
+    while frame and not frame.f_code.co_filename.startswith(_IMPORTING):
+        package = str(frame.f_globals.get("__name__")).partition(".")[0]
+        file = frame.f_code.co_filename
+        if file in RUN.files and file not in RUN.own_files and package not in _OWN_PACKAGES:
+            return None if called in _FOR_THEIR_OWN_SAKE or _is_for_tests(frame) else frame
+        # `os.environ` inherits methods such as ``get``.
+        called = "os" if frame.f_code.co_filename == "<frozen _collections_abc>" else package
         frame = frame.f_back
-    file = frame.f_code.co_filename if frame else ""
-    return frame if file in RUN.files - RUN.own_files and not is_library(file) else None
+    return None
+
+
+def _is_for_tests(frame: FrameType) -> bool:
+    """Whether an installed package runs for pytest or Hypothesis, which no step can call."""
+    packages = (str(it.f_globals.get("__name__")).partition(".")[0] for it, _ in walk_stack(frame))
+    is_imported = not {"pytest", "_pytest", "hypothesis"}.isdisjoint(
+        takewhile(_OUTER.__ne__, packages)
+    )
+    return is_library(frame.f_code.co_filename) and is_imported
 
 
 @cache
@@ -98,9 +223,14 @@ def _tree(file: str) -> ast.Module:
 
 
 def _statement_at(place: Place) -> ast.stmt | None:
-    statements = (each for each in ast.walk(_tree(place[0])) if isinstance(each, ast.stmt))
+    """The innermost statement at a line, unless it shares a line with other code."""
+    statements = [each for each in ast.walk(_tree(place[0])) if isinstance(each, ast.stmt)]
     around = [it for it in statements if it.lineno <= place[1] <= (it.end_lineno or 0)]
-    return max(around, key=lambda each: (each.lineno, each.col_offset), default=None)
+    last = max(around, key=lambda each: (each.lineno, each.col_offset), default=None)
+    if last is None:
+        return None
+    line = Path(place[0]).read_bytes().splitlines()[last.lineno - 1]
+    return None if line[: last.col_offset].strip() else last
 
 
 def _last_name(node: ast.AST) -> str:
@@ -110,19 +240,43 @@ def _last_name(node: ast.AST) -> str:
 
 def _is_only_shown(place: Place) -> bool:
     match _statement_at(place):
-        case ast.Expr(ast.Call(function)):
-            return _last_name(function) in _ONLY_SHOW
+        case ast.Expr(ast.Call(function) as call) if _last_name(function) in _ONLY_SHOW:
+            parts = [*ast.walk(call)]
+            names = {_last_name(each.func) for each in parts if isinstance(each, ast.Call)}
+            is_plain = names <= _IN_A_TEXT | {_last_name(function)}
+            return is_plain and ast.NamedExpr not in map(type, parts) and not _is_defined(names)
         case _:
             return False
+
+
+def _own_trees() -> list[ast.Module]:
+    return [_tree(each) for each in RUN.files - RUN.own_files if not is_library(each)]
+
+
+def _is_defined(names: set[str]) -> bool:
+    """Whether the user's code gives one of these names a meaning of its own."""
+    for node in (node for tree in _own_trees() for node in ast.walk(tree)):
+        match node:
+            case ast.FunctionDef(name) | ast.ClassDef(name) | ast.alias(asname=name) if (
+                name in names
+            ):
+                return True
+            case ast.Name(ctx=ast.Store()) | ast.Attribute(ctx=ast.Store()) if (
+                _last_name(node) in names
+            ):
+                return True
+    return False
 
 
 def _start_time(place: Place) -> str | None:
     """The variable that is assigned at a place, if it is only read as in ``time.time() - START``.
     The proof lets that difference be any number."""
     match _statement_at(place):
-        case ast.Assign([ast.Name(name)]) | ast.AnnAssign(ast.Name(name)):
-            files = [each for each in RUN.files - RUN.own_files if not is_library(each)]
-            return None if any(any(_other_uses(_tree(it), name)) for it in files) else name
+        case ast.Assign([ast.Name(name)], ast.Call(clock, [], [])) | ast.AnnAssign(
+            ast.Name(name), _, ast.Call(clock, [], [])
+        ) if _last_name(clock) in _CLOCKS:
+            trees = [_tree(place[0]), *_own_trees()]
+            return None if any(any(_other_uses(each, name)) for each in trees) else name
         case _:
             return None
 
@@ -136,7 +290,9 @@ def _other_uses(tree: ast.AST, name: str) -> Iterator[ast.AST]:
                 _last_name(node) == name
             ):
                 yield node
-            case ast.alias(name=imported, asname=str()) if imported == name:
+            case ast.alias(name=imported, asname=str()) | ast.Constant(imported) if (
+                imported == name
+            ):
                 yield node
             case _:
                 yield from _other_uses(node, name)

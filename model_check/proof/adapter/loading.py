@@ -14,8 +14,18 @@ from types import ModuleType
 from typing import Any
 
 from model_check.proof.adapter.constants import constants_of, differing
+from model_check.proof.adapter.host_calls import (
+    call_between_steps,
+    refusals_of_first_servers,
+    refusals_of_settings,
+)
 from model_check.proof.adapter.import_reads import ImportReads
-from model_check.proof.adapter.serving import host_parts, refusals_of_host
+from model_check.proof.adapter.serving import (
+    library_parts,
+    parts_of,
+    refusals_of_host,
+    refusals_of_library,
+)
 from model_check.proof.symbolic import hooks
 from model_check.proof.symbolic.execution import RUN, Refused
 from model_check.proof.symbolic.importing import rewrite_imports, rewritten_code
@@ -76,6 +86,8 @@ class Subject:
     declared: Mapping[str, Any]
     """Its reply to that."""
     uncovered: tuple[str, ...]
+    refusals: tuple[Refused, ...]
+    """Those of the script, and of what the request ``init`` runs."""
 
     @property
     def has_snapshots(self) -> bool:
@@ -106,10 +118,14 @@ class Subject:
         values = (f"{it['option']}={','.join(dict.fromkeys(it['values']))}" for it in settings)
         return *values, *self.adapter.inputs
 
-    def start(self, node: int) -> Any:
-        """A new server, in the symbolic run."""
-        nodes = hooks.sequence(list(self.nodes))
-        return RUN.models.called(self.adapter.start, node, nodes, dict(self.options[node]))
+    def call_between_steps(self, server: Any) -> None:
+        """Make the host's calls that may follow any step, in the symbolic run."""
+        call_between_steps(
+            self.adapter.library,
+            server,
+            has_timer="election_timer" in self.declared["reports"],
+            has_disk="disk errors" in self.uncovered,
+        )
 
 
 def _is_timer(event: Mapping[str, Any]) -> bool:
@@ -132,27 +148,26 @@ def served_adapter(
 
     def intercept(names: dict[str, Any]) -> None:
         def serve(name: str, start: Callable[..., Any], settings: Any = ()) -> None:
-            sys.setprofile(None)
-            refusals = tuple(refusals_of_host(names, loaded))
+            reads.is_on = False
+            refusals = (*refusals_of_host(names, loaded), *refusals_of_library(library))
             served.append(ServedAdapter(name, start, settings, {**names}, refusals))
             raise _Served
 
         if {"_AdapterHost", "AdapterServer", "serve"} <= names.keys():
             RUN.own_files.add(names["__file__"])
             names["serve"] = serve
-            loaded = host_parts(names)
+            loaded = parts_of(names)
 
     reads = ImportReads()
     hooks.LOADED.append(intercept)
     own_input = sys.stdin
     try:
-        with open(os.devnull, encoding="utf-8") as sys.stdin:
-            sys.setprofile(reads.note)
+        with open(os.devnull, encoding="utf-8") as sys.stdin, reads.watching():
+            library = library_parts()
             _run_main(arguments)
     except _Served, SystemExit:
         pass
     finally:
-        sys.setprofile(None)
         sys.stdin = own_input
     if not served:
         raise NotAnAdapterServer("it has ended without calling `raft_ref.adapter.serve`")
@@ -208,22 +223,30 @@ def fixed_servers(adapter: ServedAdapter) -> int | None:
 
 
 def subject_of(adapter: ServedAdapter, size: int, options: Mapping[str, str]) -> Subject:
-    """Start the servers in plain Python, as ``conform`` does, to learn what they declare.
+    """Start the servers in the symbolic run, and then as ``conform`` does, to learn what they
+    declare.
 
     Raises:
         NotAnAdapterServer: if they run on an event loop or on threads.
     """
     nodes = list(range(1, size + 1))
+    RUN.shared.clear()
+    RUN.share([sys.modules, adapter.start, adapter.settings])
+    refusals = [*adapter.refusals, *refusals_of_settings(adapter.settings, nodes, options)]
+    given = adapter.settings
+    settings = given([*nodes], dict(options)) if callable(given) else given
+    in_force = adapter.library["settings_in_force"](settings, options, size)
+    own = {
+        node: {**options, **{it["option"]: it["values"][node - 1] for it in in_force}}
+        for node in nodes
+    }
+    refusals += refusals_of_first_servers(adapter.library, adapter.start, own)
     host = adapter.library["_AdapterHost"](adapter.name, adapter.start, adapter.settings)
     init = {"protocol_version": 1, "nodes": nodes, "options": dict(options)}
     declared = host._init(init)
     server = host._servers[1]
     if any(each.__module__.startswith("raft_ref.aio") for each in type(server).__mro__):
         raise NotAnAdapterServer("its servers run on asyncio or on threads")
-    own = {
-        node: {**options, **{it["option"]: it["values"][node - 1] for it in host._in_force}}
-        for node in nodes
-    }
     basic = {*adapter.library["_BASIC_EVENTS"]} - {*declared["unsupported"]}
     events = tuple(each for each in COVERED_EVENTS if each in (*basic, *declared["reports"]))
     further = host._events - {*COVERED_EVENTS, *_UNCOVERED, "persist"}
@@ -237,7 +260,6 @@ def subject_of(adapter: ServedAdapter, size: int, options: Mapping[str, str]) ->
         None if has_heartbeats else "heartbeats",
         "documented promises" if "promises" in declared else None,
     ]
-    RUN.shared.clear()
-    RUN.share([sys.modules, adapter.start])
+    RUN.share([sys.modules])
     names = tuple(dict.fromkeys(filter(None, uncovered)))
-    return Subject(adapter, tuple(nodes), own, events, init, declared, names)
+    return Subject(adapter, tuple(nodes), own, events, init, declared, names, tuple(refusals))

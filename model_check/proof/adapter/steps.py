@@ -3,9 +3,12 @@
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
+from model_check.proof.adapter.host_calls import new_server
 from model_check.proof.adapter.loading import Subject
+from model_check.proof.adapter.plain_data import is_text, require_json
 from model_check.proof.adapter.views import Entries, described_fields, entries_in, origin_in
 from model_check.proof.interpreter.terms import Sym
+from model_check.proof.symbolic.branches import Snapshot, reading_only
 from model_check.proof.symbolic.descriptions import Compound, Constant, Description, Opaque, Rows
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.formulas import within
@@ -41,7 +44,8 @@ def outputs_of(subject: Subject, server: Any, event: str, *arguments: object) ->
     """Call an event's method and all that report on it, in the symbolic run or in plain Python.
     Return the messages, and the other fields of the adapter's reply."""
     messages = RUN.models.called(getattr(server, event), *arguments)
-    return messages, RUN.models.called(subject.adapter.library["_outputs"], server, event)
+    with reading_only(Snapshot(messages).objects if RUN.is_on else ()):  # the host has copied them
+        return messages, RUN.models.called(subject.adapter.library["_outputs"], server, event)
 
 
 def reported(messages: Any, outputs: dict[str, Any]) -> tuple[Any, ...]:
@@ -51,12 +55,7 @@ def reported(messages: Any, outputs: dict[str, Any]) -> tuple[Any, ...]:
 
 def started(subject: Subject, node: int) -> Description:
     """Make a server on the current path, and return its description."""
-    RUN.is_starting = True
-    try:
-        server = subject.start(node)
-    finally:
-        RUN.is_starting = False
-    RUN.share(RUN.written)
+    server = new_server(subject.adapter.start, node, subject.nodes, subject.options[node])
     if "election_timer" in subject.declared["reports"]:
         RUN.models.called(server.election_timer_was_reset)
     return described(server)
@@ -68,6 +67,7 @@ def take_step(subject: Subject, server: Any, event: str, *arguments: object) -> 
     messages = in_one_order(returned)  # the network keeps no order
     if type(messages) not in (list, SymbolicList):
         RUN.refuse(f"the result of `{event}`", "It must be the list of the messages that are sent.")
+    require_json(copy_described((returned, outputs)), f"the reply to `{event}`")
     sent = []
     for item in items_of(messages):
         if type(item) is not Rows:
@@ -100,7 +100,13 @@ def _sent(message: Any) -> SentMessage:
             "dataclasses. The proof does not follow a text that is built in another way.",
             origin_in(payload),
         )
+    destination = decided(message["to"])
+    if not (is_text(payload) and isinstance(kind, str) and type(destination) is int):
+        RUN.refuse(
+            f"a message whose payload or kind is no string, or whose `to` is no integer ({kind})",
+            "Only JSON reaches the receiver. Encode the payload, as with `json.dumps`.",
+        )
     fields = described_fields(kind, message["fields"])
     assert isinstance(fields, Compound | Constant)
     both = Compound(dict, ("payload", "fields"), (payload, fields))
-    return SentMessage(decided(message["to"]), kind, both)
+    return SentMessage(destination, kind, both)

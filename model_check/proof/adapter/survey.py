@@ -54,9 +54,9 @@ def surveyed(subject: Subject, starts: Mapping[int, list[Path]]) -> Induction:
         Refused: if the states of the random runs have no layout.
     """
     errors = (path.error for paths in starts.values() for path in paths)
-    refused = [*subject.adapter.refusals, *(each for each in errors if isinstance(each, Refused))]
+    refused = [*subject.refusals, *(each for each in errors if isinstance(each, Refused))]
     runs = sampled_runs(subject)
-    refused = refused + runs.refused or _refusals_of_start(subject, starts)
+    refused += runs.refused
     if not refused:
         induction = Induction(subject, starts, runs.samples)
         refused = _refused_steps(induction, starts, runs) or _refusals_of_runs(subject, runs)
@@ -64,21 +64,6 @@ def surveyed(subject: Subject, starts: Mapping[int, list[Path]]) -> Induction:
         if not refused:
             return induction
     raise Obstructed([*refused, *_refused_calls(subject), *runs.perhaps_refused])
-
-
-def _refusals_of_start(subject: Subject, starts: Mapping[int, list[Path]]) -> list[Refused]:
-    """The refusal of a constructor that makes another server each time, as by counting in a global.
-    The proof would be about only one of them."""
-    for node, paths in starts.items() if RUN.written else ():
-        if [it.value for it in cases.start_paths(subject, node)] != [it.value for it in paths]:
-            return [
-                Refused(
-                    "a constructor whose result depends on the servers that were made before",
-                    "Make a server from its number, its cluster and the options alone.",
-                    next(iter(paths[0].places), None),
-                )
-            ]
-    return []
 
 
 def _refusals_of_runs(subject: Subject, runs: SampledRuns) -> list[Refused]:

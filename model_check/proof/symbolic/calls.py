@@ -36,7 +36,7 @@ from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.heap import copy_described, is_constant
 from model_check.proof.symbolic.iteration import PRODUCER, as_generated
 from model_check.proof.symbolic.lists import sequence
-from model_check.proof.symbolic.objects import is_generated, is_transparent
+from model_check.proof.symbolic.objects import is_constructor, is_generated, is_transparent
 from model_check.proof.symbolic.operations import (
     MISSING,
     attribute,
@@ -44,6 +44,7 @@ from model_check.proof.symbolic.operations import (
     is_stand_in,
     item,
     key_among,
+    require_changeable,
     wrapped,
 )
 from model_check.proof.symbolic.orders import refuse_order
@@ -57,6 +58,21 @@ _OF_NAMED_TUPLES = tuple(f"namedtuple.<locals>.{it}" for it in ("_asdict", "_mak
 
 def callee(function: Any) -> Any:
     """What to call in place of a function."""
+    if is_constructor(function):
+        return partial(_constructing, function)
+    if type(function) is MethodType and is_constructor(function.__func__):
+        require_changeable(RUN.require_writable(function.__self__))
+    return _replacement(function)
+
+
+def _constructing(constructor: Any, /, *arguments: Any, **keywords: Any) -> Any:
+    """Call a constructor by its class, as in ``Base.__init__(self)``."""
+    for thing in arguments[:1] or keywords.values():
+        require_changeable(RUN.require_writable(thing))
+    return real_call(_replacement(constructor), *arguments, **keywords)
+
+
+def _replacement(function: Any) -> Any:
     kind = type(function)
     own = function.__func__ if kind is MethodType else function
     if type(own) is FunctionType:

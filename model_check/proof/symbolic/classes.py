@@ -11,10 +11,8 @@ from functools import cached_property, partial
 from types import FunctionType
 from typing import Any
 
-from model_check.proof.symbolic.branches import Snapshot
 from model_check.proof.symbolic.execution import RUN
-from model_check.proof.symbolic.heap import is_constant
-from model_check.proof.symbolic.objects import is_generated, is_value_kind, once_per_class
+from model_check.proof.symbolic.objects import is_generated, once_per_class
 from model_check.proof.symbolic.operations import identical
 
 
@@ -32,9 +30,6 @@ def prepare_class(kind: Any) -> None:
         own = vars(base)
         if is_rewritten(own.get("__len__")) and not hasattr(base, "__bool__"):
             _test_by_length(base)
-        for member in own.values():
-            if type(member) is cached_property and is_rewritten(member.func):
-                member.func = partial(_cached_value, member.func)
         if dataclasses.is_dataclass(base) and is_generated(own.get("__init__")):
             _redirect_factories(base)
 
@@ -48,15 +43,16 @@ def _redirect_factories(kind: Any) -> None:
             cell.cell_contents = partial(RUN.models.called, cell.cell_contents)
 
 
-def _cached_value(function: Any, thing: object) -> Any:
-    """Compute a `cached_property`, which Python stores even in an object that must not change."""
-    value = function(thing)
-    if RUN.is_on and not is_constant(value):
-        if id(thing) in RUN.shared:
-            RUN.require_writable(thing)
-        elif (id(thing) in RUN.frozen or is_value_kind(type(thing))) and Snapshot(value).objects:
-            RUN.refuse("a mutable object in the cache of a frozen one", "Use `property`.")
-    return value
+def watch_cached_properties() -> None:
+    """Count the first read of a `cached_property` as a change of its object, which it is."""
+    real = cached_property.__get__
+
+    def get(member: cached_property[Any], instance: Any, owner: Any = None) -> Any:
+        if RUN.is_on and instance is not None and is_rewritten(member.func):
+            RUN.require_writable(instance)
+        return real(member, instance, owner)
+
+    cached_property.__get__ = get  # type: ignore[method-assign, assignment]
 
 
 def _is_users(kind: type) -> bool:

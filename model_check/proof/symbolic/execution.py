@@ -148,9 +148,7 @@ class Execution:
         self.handlers = 0
         """The number of enclosing statements that may catch an exception."""
         self.is_starting = False
-        """Whether a server is being made. Its constructor may still configure shared objects."""
-        self.written: list[object] = []
-        """The shared objects that constructors have changed."""
+        """Whether a server is being made. Its constructor may still configure the loggers."""
         self.inputs: dict[tuple[int, ...], object] = {}
         """By address, the objects with which the path has begun."""
         self.last_written: object = None
@@ -380,12 +378,10 @@ class Execution:
                 "Let `state`, `fingerprint`, `__repr__` and `__str__` only read.",
             )
         if id(thing) in self.shared:
-            if not self.is_starting:
-                self.refuse_or_note(
-                    "a change of a global, a class attribute or a default argument",
-                    "Keep all that changes in the server's own objects, such as `self`.",
-                )
-            self.written.append(thing)
+            self.refuse_or_note(
+                "a change of a global, a class attribute or a default argument",
+                "Keep all that changes in the server's own objects, such as `self`.",
+            )
         self.last_written = thing
         return thing
 

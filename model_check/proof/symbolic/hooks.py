@@ -195,13 +195,28 @@ def _handled_by(manager: Any) -> Iterator[Any]:
         yield value
 
 
+def refuse_import(name: str) -> None:
+    """Refuse a module whose code would run in some step, or in none."""
+    RUN.refuse(f"the first import of `{name}` by a server", "Import it at the top of a file.")
+
+
+class _NoNewModules:
+    """A finder for `sys.meta_path`. Python asks it only for a module that it has yet to load."""
+
+    @staticmethod
+    def find_spec(name: str, *_: object) -> None:
+        refuse_import(name)
+
+
 @contextmanager
 def importing() -> Iterator[None]:
-    """Within this, a module may be imported. All that it makes is shared."""
-    known = set(sys.modules)
-    with RUN.plainly():
+    """Within this, only the modules that are loaded may be imported."""
+    finder: Any = _NoNewModules()
+    sys.meta_path.insert(0, finder)
+    try:
         yield
-    RUN.share([module for name, module in sys.modules.items() if name not in known])
+    finally:
+        sys.meta_path.remove(finder)
 
 
 def unsupported(what: str, remedy: str) -> None:

@@ -15,6 +15,7 @@ from importlib.machinery import SourceFileLoader
 from types import CodeType, ModuleType
 
 from model_check.proof.symbolic import hooks
+from model_check.proof.symbolic.classes import watch_cached_properties
 from model_check.proof.symbolic.environment import replace_sources
 from model_check.proof.symbolic.errors import monitor_exceptions
 from model_check.proof.symbolic.execution import RUN
@@ -31,12 +32,7 @@ def rewritten_code(file: str) -> CodeType:
     with open(file, "rb") as source:
         tree = ast.parse(source.read(), file)
     RUN.files.add(file)
-    profile = sys.getprofile()  # one that watches the user's import would slow this down fourfold
-    sys.setprofile(None)
-    try:
-        return compile(rewritten_module(tree, file), file, "exec", dont_inherit=True)
-    finally:
-        sys.setprofile(profile)
+    return compile(rewritten_module(tree, file), file, "exec", dont_inherit=True)
 
 
 def _is_rewritten(name: str, file: str) -> bool:
@@ -62,6 +58,7 @@ def rewrite_imports() -> None:
     sys.dont_write_bytecode = True
     monitor_exceptions()
     replace_sources()
+    watch_cached_properties()
     _own_module("python_iterators")
     _own_module("python_objects")
     _own_module("python_containers")
@@ -82,7 +79,9 @@ def rewrite_imports() -> None:
     def exec_module(loader: SourceFileLoader, module: ModuleType) -> None:
         if not RUN.is_on:
             return plain_run(loader, module)
-        with hooks.importing():  # a `lazy import` of Python 3.15 runs at its first use, in a step
+        if _is_rewritten(module.__name__, loader.path):  # by a `lazy import` of Python 3.15
+            hooks.refuse_import(module.__name__)
+        with RUN.plainly():
             plain_run(loader, module)
         return RUN.share([module])
 

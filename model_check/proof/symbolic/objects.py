@@ -40,6 +40,7 @@ _BUILT_IN_BASES = frozenset(
     | {contextlib.ContextDecorator, contextlib.nullcontext}
     | {contextlib._GeneratorContextManager, contextlib._GeneratorContextManagerBase}
 )
+CONSTRUCTORS = ("__init__", "__post_init__")
 _BASE_MODULES = ("abc", "collections.abc")
 """The modules whose classes add no state, and only call the methods of their subclass."""
 _WRITING_METHODS = ("collections", "contextlib", "dataclasses", "functools", "reprlib", "typing")
@@ -118,7 +119,19 @@ def _is_plain_base(kind: type) -> bool:
     methods = (each for each in vars(kind).values() if type(each) in _METHODS_IN_C)
     is_in_c = any(each.__objclass__ is kind for each in methods) or kind.__flags__ & _IMMUTABLE
     is_followed = file not in RUN.files or all(map(_is_followed, _called_by_python(kind)))
-    return is_known and is_followed and not is_in_c and "__del__" not in vars(kind)
+    is_plain = "__del__" not in vars(kind) and not _has_renamed_constructor(kind)
+    return is_known and is_followed and is_plain and not is_in_c
+
+
+def _has_renamed_constructor(kind: type) -> bool:
+    """Whether Python would run a constructor on a finished object, as an operator or a property."""
+    own = [vars(kind)[name] for name in CONSTRUCTORS if name in vars(kind)]
+    return sum(map(is_constructor, _called_by_python(kind))) > sum(map(is_constructor, own))
+
+
+def is_constructor(function: object) -> bool:
+    """Whether a value is a function that was defined as ``__init__`` or ``__post_init__``."""
+    return type(function) is FunctionType and function.__code__.co_name in CONSTRUCTORS
 
 
 def _called_by_python(kind: type) -> Iterator[object]:
@@ -135,8 +148,6 @@ def _called_by_python(kind: type) -> Iterator[object]:
 
 def _is_followed(function: Any) -> bool:
     """Whether a call can neither read nor keep anything that the symbolic run does not see."""
-    if type(function) is partial:  # `classes` wraps a cached property so
-        return all(map(_is_followed, (function.func, *function.args)))
     if type(function) is not FunctionType:
         is_of_object = any(function is each for each in vars(object).values())
         is_harmless = type(function) in _HARMLESS or is_of_object
@@ -167,7 +178,9 @@ def is_value_kind(kind: Any) -> bool:
     if issubclass(kind, tuple | frozenset | MethodType | BuiltinMethodType | partial):
         return True
     options = vars(kind).get("__dataclass_params__")
-    return bool(options and options.frozen and options.eq)
+    members = (each for base in kind.__mro__ for each in vars(base).values())
+    has_cache = any(isinstance(each, cached_property) for each in members)
+    return bool(options and options.frozen and options.eq) and not has_cache
 
 
 def has_identity(kind: Any) -> bool:

@@ -3,6 +3,7 @@
 `rewriting` puts a call of one of these functions in the place of each such operator.
 """
 
+import dis
 import operator
 import sys
 from collections import defaultdict, deque
@@ -10,7 +11,7 @@ from collections.abc import Mapping, Set
 from datetime import datetime
 from functools import cache, partial
 from traceback import walk_stack
-from types import FunctionType, MethodType
+from types import CodeType, FunctionType, MethodType
 from typing import Any, NoReturn
 
 from model_check.proof.interpreter.terms import disjunction
@@ -27,7 +28,13 @@ from model_check.proof.symbolic.iteration import (
     require_restorable,
 )
 from model_check.proof.symbolic.lists import SymbolicList
-from model_check.proof.symbolic.objects import Model, contents, is_transparent, is_value_kind
+from model_check.proof.symbolic.objects import (
+    CONSTRUCTORS,
+    Model,
+    contents,
+    is_transparent,
+    is_value_kind,
+)
 from model_check.proof.symbolic.operands import identity, narrowed
 from model_check.proof.symbolic.orders import require_order
 from model_check.proof.symbolic.sameness import may_be_same
@@ -45,9 +52,11 @@ _OF_THE_INTERPRETER = frozenset(
 """The attributes that lead to rewritten code, or to state that no description has."""
 _OF_MODELS = f"{__package__}.python_"
 _OF_UNICODE_ERRORS = ("encoding", "end", "object", "reason", "start")
-_HOOKED = frozenset({*_OF_UNICODE_ERRORS, "args", "gap", "gap_end", "members", "rows"})
-"""The other attributes that `attribute` checks: those of exceptions, and of `python_containers`."""
-_CONSTRUCTORS = ("__init__", "__post_init__")
+_HOOKED = frozenset(
+    {*_OF_UNICODE_ERRORS, "args", "gap", "gap_end", "members", "rows"}
+    | {"_exceptions", "_flag", "_holds", "_is_free", "_real", "_step", "_value", "_values"}
+)
+"""The other attributes that `attribute` checks: those of exceptions, and of the models."""
 _CACHED_INTEGERS = range(-5, 257)
 """Equal integers in this range are the same object. Of others, Python promises nothing."""
 
@@ -159,19 +168,28 @@ def attribute(thing: Any, name: str) -> Any:
 
 def _is_internal(model: object, name: str) -> bool:
     """Whether the user's code asks for an attribute that only the model of an object has."""
-    callers = (frame.f_code.co_filename for frame, _ in walk_stack(sys._getframe(1)))
-    is_of_model = next(filter(RUN.files.__contains__, callers), None) in RUN.own_files
-    is_public = type(model) is RUN.models.LoggerAdapter
-    return name in vars(model) and not (is_of_model or is_public)
+    is_private = name.startswith("_") and not name.startswith("__")
+    is_own = name in vars(model) and type(model) is not RUN.models.LoggerAdapter
+    return (is_private or is_own) and not _is_asked_by(model)
+
+
+def _is_asked_by(model: object) -> bool:
+    """Whether the innermost rewritten function is in the module of a model's class."""
+    frames = (frame for frame, _ in walk_stack(sys._getframe(1)))
+    caller = next((each for each in frames if each.f_code.co_filename in RUN.files), None)
+    if caller is None or caller.f_code.co_filename not in RUN.own_files:
+        return False
+    is_at_home = caller.f_globals["__name__"] == type(model).__module__
+    return is_at_home or not issubclass(type(model), Model)
 
 
 def _require_like_the_real(thing: Any, name: str) -> None:
     """Refuse a special attribute that would show a stand-in, or run a constructor again."""
-    if name in _CONSTRUCTORS:
+    if name in CONSTRUCTORS:
         require_changeable(thing)
     if is_stand_in(thing) and name not in ("__class__", "__name__", "__qualname__"):
         is_method = callable(getattr(type(thing), name, None))
-        if not (is_method and hasattr(thing.__class__, name)) or name in _CONSTRUCTORS:
+        if not (is_method and hasattr(thing.__class__, name)) or name in CONSTRUCTORS:
             thing.refuse()
 
 
@@ -276,8 +294,8 @@ def writable(thing: Any) -> Any:
 
 def with_writable_attribute(thing: Any, name: str) -> Any:
     """An object whose attribute is about to be assigned or deleted."""
-    is_public = issubclass(type(thing), Model) and not (name[0] == "_" or is_being_made(thing))
-    if is_public or issubclass(type(thing), Store) or name in ("__dict__", "default_factory"):
+    is_foreign = issubclass(type(thing), Model) and not _is_asked_by(thing)
+    if is_foreign or issubclass(type(thing), Store) or name in ("__dict__", "default_factory"):
         RUN.refuse(f"a change of this attribute `{name}`", "Change only objects of your own.")
     return writable(thing)
 
@@ -353,8 +371,18 @@ def is_being_made(thing: object) -> bool:
     frame: Any = sys._getframe(1)
     while frame and frame.f_code.co_filename not in RUN.files:
         frame = frame.f_back
-    if frame is None or frame.f_code.co_name not in (*_CONSTRUCTORS, "__new__"):
+    if frame is None or frame.f_code.co_name not in CONSTRUCTORS or not frame.f_code.co_argcount:
         return False
-    code = frame.f_code
-    names = frame.f_locals if code.co_name == "__new__" else code.co_varnames[:1]
-    return any(frame.f_locals.get(each) is thing for each in names)
+    name = frame.f_code.co_varnames[0]
+    return frame.f_locals.get(name) is thing and not _assigns(frame.f_code, name)
+
+
+@cache
+def _assigns(code: CodeType, name: str) -> bool:
+    """Whether a function, or one within it, may give a variable another value."""
+    for each in dis.get_instructions(code):
+        if each.opname.startswith(("STORE_FAST", "STORE_DEREF")):
+            names = each.argval if type(each.argval) is tuple else (each.argval,)
+            if name in names[: each.opname.count("STORE")]:
+                return True
+    return any(_assigns(each, name) for each in code.co_consts if type(each) is CodeType)

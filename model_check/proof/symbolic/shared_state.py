@@ -8,7 +8,6 @@ import gc
 import sys
 from collections.abc import Hashable, Iterator
 from enum import Enum
-from functools import cached_property
 from types import FunctionType, MappingProxyType, ModuleType
 from typing import Any
 
@@ -39,20 +38,16 @@ class SharedState:
                 )
 
     def require_unchanged(self) -> None:
-        """Compare that with what they hold now, but for the objects that constructors change.
+        """Compare that with what they hold now.
 
         Raises:
             Refused: if they differ.
         """
-        written = {*map(id, RUN.written)}
         for name, thing, old in self._objects.values():
-            own = (
-                {id(thing), id(vars(thing))} if issubclass(type(thing), ModuleType) else {id(thing)}
-            )
             new = _parts(thing)
             if issubclass(type(thing), ModuleType):  # a lazy import gives a name its value later
                 new = {key: it for key, it in new.items() if key in old}
-            if own.isdisjoint(written) and _identities(new) != _identities(old):
+            if _identities(new) != _identities(old):
                 raise Refused(
                     f"a change of `{name}`, which all servers share",
                     "Keep all that changes in the server's own objects, such as `self`.",
@@ -80,7 +75,6 @@ def _parts(thing: Any) -> _Parts:
     if (found := contents(thing)) is None:
         return {"bytes": bytes(thing)} if type(thing) is bytearray else {}
     parts: _Parts = dict(zip(found.keys or range(len(found.values)), found.values, strict=False))
-    parts = {key: it for key, it in parts.items() if not _is_cached(thing, key)}
     return parts if found.values else dict.fromkeys(found.keys)
 
 
@@ -90,10 +84,6 @@ def _variables(namespace: ModuleType | type) -> Iterator[tuple[str, object]]:
         is_import = issubclass(type(value), ModuleType) or type(value).__name__ == "lazy_import"
         if not (name.startswith("__") and name.endswith("__")) and not is_import:
             yield name, value
-
-
-def _is_cached(thing: object, name: object) -> bool:
-    return type(name) is str and type(getattr(type(thing), name, None)) is cached_property
 
 
 def _identities(parts: _Parts) -> list[tuple[Hashable, object]]:
