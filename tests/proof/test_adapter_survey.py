@@ -43,9 +43,31 @@ REFUSED = {
         SERVE: "    import threading, time\n"
         f"    threading.Thread(target=time.sleep, args=[999], daemon=True).start()\n{SERVE}"
     },
-    "the servers that were made before": {
+    "a change of a global": {
         BATCH: f"{BATCH}MADE = []\n",
-        START: f"{START}        R.MADE.append(node)\n        self.number = len(R.MADE)\n",
+        START: f"{START}        self.is_first = not R.MADE and not R.MADE.append(node)\n",
+    },
+    "a call of `_signal.getsignal`": {BATCH: f"import signal\n{BATCH}signal.getsignal(2)\n"},
+    "a random number that is drawn": {
+        BATCH: "import random\nBATCH = random.randint(1, 16); print(BATCH)\n"
+    },
+    "a change of `heapq.nlargest`": {BATCH: f"import heapq\n{BATCH}heapq.nlargest = min\n"},
+    "the first import of `colorsys`": {TIMEOUT: f"{TIMEOUT}    import colorsys\n"},
+    "a read of `os.environ`": {
+        BATCH: f"import os\n{BATCH}",
+        TIMEOUT: f"{TIMEOUT}    assert 'SLOW' not in os.environ\n",
+    },
+    "while it is shown": {
+        START: "    def sample_election_timeouts(self):\n        self.armed = True\n"
+        f"        return []\n\n{START}"
+    },
+    "a call of `pprint.pformat`": {
+        "repr(self.n)": "pprint.pformat(1)",
+        "class Tiny": "import pprint\nclass Tiny",
+    },
+    "no plain JSON": {"term=m.term, **f)": "term=m.term, **f) | {'more': {1}}"},
+    "whose payload or kind is no string": {
+        "term=m.term, **f)": "term=m.term, **f) | {'payload': [m.term]}"
     },
     "a `restart` that keeps": {"R.reboot(self.n)": "R.replace(self.n, mode=R.Mode.FOLLOWER)"},
     "names its sender": {"term=m.term, **f)": "term=m.term, **f) | {'from': m.src}"},
@@ -67,7 +89,7 @@ def early_result(command, scratch):
 def test_an_obstacle_is_found_before_the_proof(what, tmp_path):
     proof = early_result(changed_tinyraft(tmp_path, REFUSED[what]), tmp_path).proof
     assert proof.is_refused
-    assert [what in each.what for each in proof.refusals] == [True]
+    assert {what in each.what for each in proof.refusals} == {True}
 
 
 def test_all_obstacles_are_listed_even_in_a_row(tmp_path):

@@ -5,13 +5,14 @@ step can read.
 """
 
 import logging
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from functools import partial
 from typing import Any
 
 from model_check.proof.interpreter.terms import TRUE
 from model_check.proof.symbolic.branches import Snapshot, reading_only, with_merged_paths
-from model_check.proof.symbolic.execution import RUN, Path, Refused
+from model_check.proof.symbolic.execution import RUN, Path, Refused, note_traceback
 from model_check.proof.symbolic.heap import described
 from model_check.proof.symbolic.lists import sequence
 
@@ -39,7 +40,9 @@ def refusals_of_settings(settings: Any, nodes: Sequence[int], options: Any) -> l
     """The refusals of a function that `serve` has got for its settings."""
 
     def call() -> None:
-        _exactly(lambda: RUN.models.called(settings, sequence([*nodes]), dict(options)))
+        arguments = sequence([*nodes]), dict(options)
+        with _declaring(*arguments):  # the host passes the same objects to the constructors
+            _exactly(partial(RUN.models.called, settings, *arguments))
 
     return _refusals(RUN.paths(TRUE, call)) if callable(settings) else []
 
@@ -53,7 +56,7 @@ def refusals_of_first_servers(
     def first(node: int) -> object:
         server = new_server(start, node, [*options], options[node])
         description = described(server)
-        with reading_only(Snapshot(server).objects):
+        with _declaring(server):
             _ask_for_declarations(library, server)
         return description
 
@@ -78,6 +81,17 @@ def _refusals(paths: Sequence[Path]) -> list[Refused]:
 def _state_of_loggers() -> list[object]:
     loggers = logging.root, *logging.root.manager.loggerDict.values()
     return [(it.name, it.level, *it.handlers) for it in loggers if isinstance(it, logging.Logger)]
+
+
+@contextmanager
+def _declaring(*roots: object) -> Iterator[None]:
+    """Within this, code must run to its end, and leave these objects as they are."""
+    try:
+        with reading_only(Snapshot(*roots).objects):
+            yield
+    except Exception as error:
+        what = f"a {type(error).__name__} that may be raised while the adapter starts"
+        RUN.refuse(what, "Let it raise nothing.", next(reversed(note_traceback(error)), None))
 
 
 def _exactly(function: Callable[[], object]) -> None:

@@ -12,7 +12,6 @@ import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 from functools import cache, partial
-from itertools import takewhile
 from pathlib import Path
 from traceback import walk_stack
 from types import CodeType, FrameType, FunctionType, MethodType, ModuleType
@@ -87,7 +86,7 @@ _FOR_THEIR_OWN_SAKE = frozenset(
 """The modules that take an address or read the time, and do not return it. A thread is refused
 when the adapter serves."""
 _OWN_PACKAGES = ("model_check", "raft_ref")
-_OUTER = "__main__"
+_FOR_TESTS = frozenset({"pytest", "_pytest", "hypothesis"})
 _IMMUTABLE = 1 << 8
 """The flag of a class that is written in C."""
 _IMPORTING = "<frozen importlib._bootstrap"
@@ -211,10 +210,7 @@ def _caller(frame: FrameType | None) -> FrameType | None:
 def _is_for_tests(frame: FrameType) -> bool:
     """Whether an installed package runs for pytest or Hypothesis, which no step can call."""
     packages = (str(it.f_globals.get("__name__")).partition(".")[0] for it, _ in walk_stack(frame))
-    is_imported = not {"pytest", "_pytest", "hypothesis"}.isdisjoint(
-        takewhile(_OUTER.__ne__, packages)
-    )
-    return is_library(frame.f_code.co_filename) and is_imported
+    return is_library(frame.f_code.co_filename) and not _FOR_TESTS.isdisjoint(packages)
 
 
 @cache

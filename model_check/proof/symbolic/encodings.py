@@ -365,10 +365,18 @@ class _Json:
             value, kind=dict if issubclass(kind, dict) else list, keys=keys, default=None
         )
 
+    def _indexed(self, value: Compound | Subset) -> Opaque:
+        """A log in a dict. A text that is only shown needs no content, but must not fail."""
+        if not RUN.read_only:
+            RUN.refuse("a log in a dict as JSON", "Encode the list of its values.")
+        for part in value.parts:
+            self.of(part, is_there=False)
+        return Opaque(None)
+
     def _container(self, value: Compound | Subset, is_there: bool) -> Description:
         kind = value.kind
         if kind is indexed_dict():
-            RUN.refuse("a log in a dict as JSON", "Encode the list of its values.")
+            return self._indexed(value)
         if isinstance(kind, Encoding):
             return value if kind.kind is str else self._fail("bytes", is_there)
         if not (isinstance(kind, type) and issubclass(kind, list | tuple | dict)):

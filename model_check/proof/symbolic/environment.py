@@ -121,6 +121,19 @@ def replace_sources() -> None:
         for name, answer in answers.items():
             setattr(kind, name, _as_method(getattr(kind, name), answer))
         kind._randbelow = _drawing_below(kind._randbelow)  # type: ignore[attr-defined]
+    for name in ("__getitem__", "__iter__", "__len__"):
+        setattr(os._Environ, name, _not_in_a_step(getattr(os._Environ, name)))
+
+
+def _not_in_a_step(real: Callable[..., Any]) -> Callable[..., Any]:
+    """A method of `os.environ`, which Python calls for an operator."""
+
+    def method(*arguments: Any) -> Any:
+        if RUN.is_on:
+            RUN.refuse("a read of `os.environ` by a server", "Read it at import, or use an option.")
+        return real(*arguments)
+
+    return method
 
 
 def _drawing_below(real: Callable[..., int]) -> Callable[..., int]:

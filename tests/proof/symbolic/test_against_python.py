@@ -66,10 +66,10 @@ def test_a_refusal_names_the_line(in_worker, module, name):
 
 
 @pytest.mark.skipif("newest" not in programs.FOLLOWED, reason="needs Python 3.15")
-def test_the_globals_of_a_module_that_a_step_imports_lazily_cannot_be_changed(in_worker):
+def test_a_module_that_a_step_imports_lazily_is_refused(in_worker):
     refusals, _ = in_worker(worker.compared, "newest", "_change_after_a_lazy_import")
     assert refusals
-    assert all("a change of a global" in each for each in refusals)
+    assert all("the first import" in each for each in refusals)
 
 
 @pytest.mark.parametrize(

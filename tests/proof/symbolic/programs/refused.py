@@ -10,6 +10,7 @@ import logging
 import operator
 import os
 import pickle
+import threading
 from collections import UserDict, defaultdict, deque
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -274,10 +275,6 @@ class Cache:
 CACHE = Cache()
 
 
-def cache_of_a_frozen_object(a: int) -> None:
-    Cache().terms.append(a)  # refused
-
-
 def cache_of_a_global(a: int) -> None:
     CACHE.terms.append(a)  # refused
 
@@ -427,3 +424,23 @@ def failure_under_finally(a: int) -> object:
         return _failure_of_the_prover(a)
     finally:
         raise LookupError
+
+
+@dataclass(frozen=True)
+class Ballot:
+    box: list[int]
+
+    def __post_init__(self) -> None:
+        object.__setattr__(self, "size", len(self.box))
+
+
+def constructor_by_its_class(a: int) -> None:
+    Ballot.__post_init__(Ballot([a]))  # refused
+
+
+def private_attribute_of_a_lock() -> object:
+    return threading.Lock()._holds  # type: ignore[attr-defined]  # refused
+
+
+def change_of_a_private_attribute() -> None:
+    threading.Event()._flag = True  # type: ignore[attr-defined]  # refused

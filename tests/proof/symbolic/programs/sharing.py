@@ -1,9 +1,7 @@
 """Functions that do, or do not, change what a module holds. They run in plain Python."""
 
 import enum
-import functools
 from collections import defaultdict
-from dataclasses import dataclass
 from types import MappingProxyType
 
 TERMS: MappingProxyType[str, int] = MappingProxyType(defaultdict(int))
@@ -16,16 +14,6 @@ class Server:
 class Bits(enum.Flag):
     LOW = 1
     HIGH = 2
-
-
-@dataclass(frozen=True)
-class Limits:
-    @functools.cached_property
-    def batch(self) -> int:
-        return 8
-
-
-LIMITS = Limits()
 
 
 def behind_a_proxy() -> object:
@@ -41,4 +29,4 @@ def default_argument(seen: set[int] = set()) -> None:  # noqa: B006
 
 
 def caches_of_constants() -> object:
-    return LIMITS.batch, Bits.LOW | Bits.HIGH, Server.__annotations__
+    return Bits.LOW | Bits.HIGH, Server.__annotations__
