@@ -51,7 +51,7 @@ REFUSED = {
     "a random number that is drawn": {
         BATCH: "import random\nBATCH = random.randint(1, 16); print(BATCH)\n"
     },
-    "a change of `heapq.nlargest`": {BATCH: f"import heapq\n{BATCH}heapq.nlargest = min\n"},
+    "a change of `heapq.heappop`": {BATCH: f"import heapq\n{BATCH}heapq.heappop = min\n"},
     "the first import of `colorsys`": {TIMEOUT: f"{TIMEOUT}    import colorsys\n"},
     "a read of `os.environ`": {
         BATCH: f"import os\n{BATCH}",

@@ -14,7 +14,15 @@ from contextlib import contextmanager
 from functools import cache, partial
 from pathlib import Path
 from traceback import walk_stack
-from types import CodeType, FrameType, FunctionType, MethodType, ModuleType
+from types import (
+    BuiltinFunctionType,
+    CodeType,
+    FrameType,
+    FunctionType,
+    MethodType,
+    ModuleType,
+    WrapperDescriptorType,
+)
 from typing import Any
 
 from model_check.proof.symbolic.environment import Source
@@ -87,8 +95,6 @@ _FOR_THEIR_OWN_SAKE = frozenset(
 when the adapter serves."""
 _OWN_PACKAGES = ("model_check", "raft_ref")
 _FOR_TESTS = frozenset({"pytest", "_pytest", "hypothesis"})
-_IMMUTABLE = 1 << 8
-"""The flag of a class that is written in C."""
 _IMPORTING = "<frozen importlib._bootstrap"
 
 
@@ -181,7 +187,7 @@ def _origin(function: Any) -> tuple[str, str] | None:
     if kind is FunctionType or kind is Source:
         return None
     if issubclass(kind, type):
-        in_c = next(each for each in function.__mro__ if each.__flags__ & _IMMUTABLE)
+        in_c = next(each for each in function.__mro__ if _is_made_in_c(each))
         return in_c.__module__, in_c.__name__
     if kind.__module__ != "builtins":
         return _origin(kind)
@@ -189,8 +195,15 @@ def _origin(function: Any) -> tuple[str, str] | None:
     name = getattr(function, "__name__", "")
     if owner is None or type(owner) is ModuleType:
         return getattr(function, "__module__", None) or "builtins", name
-    module, of_class = _origin(owner if isinstance(owner, type) else type(owner)) or ("", "")
-    return module, f"{of_class}.{name}"
+    bases = (*(owner.__mro__ if isinstance(owner, type) else ()), *type(owner).__mro__)
+    homes = (it for it in bases if name in vars(it) and type(vars(it)[name]) is not FunctionType)
+    home = next(homes, bases[0])
+    return home.__module__, f"{home.__name__}.{name}"
+
+
+def _is_made_in_c(kind: type) -> bool:
+    makers = (type(vars(kind).get(name)) for name in ("__new__", "__init__"))
+    return not {BuiltinFunctionType, WrapperDescriptorType}.isdisjoint(makers)
 
 
 def _caller(frame: FrameType | None) -> FrameType | None:
