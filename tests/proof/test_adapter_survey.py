@@ -49,7 +49,7 @@ REFUSED = {
     },
     "a call of `_signal.getsignal`": {BATCH: f"import signal\n{BATCH}signal.getsignal(2)\n"},
     "a random number that is drawn": {
-        BATCH: "import random\nBATCH = random.randint(1, 16); print(BATCH)\n"
+        BATCH: "import random\nBATCH = random.randint(1, 16); random.seed(1)\n"
     },
     "a change of `heapq.heappop`": {BATCH: f"import heapq\n{BATCH}heapq.heappop = min\n"},
     "the first import of `colorsys`": {TIMEOUT: f"{TIMEOUT}    import colorsys\n"},
