@@ -61,11 +61,15 @@ def conversions(function: Any, any_float: float, large: float) -> object:
 
 
 def rounding(any_float: float, large: float, argument: Any) -> object:
+    if type(argument) is int and argument < -400:  # Python would compute that power of 10
+        return None
     return round(any_float, argument), round(large, argument)
 
 
 @for_each(*_OPERATORS)
 def operators(name: str, any_float: float, large: float, argument: object) -> object:
+    if name == "*" and type(argument) in (str, tuple):  # the result could fill the memory
+        return None
     return _apply(name, large, argument), _apply(name, argument, any_float)
 
 
