@@ -46,21 +46,21 @@ def restart_in_search(setup):
         node.outcomes(1, CANDIDATE, event)
 
 
-def in_check(_):
+def in_check():
     restart_in_search(Setup(bounds=Bounds(), core=CORE))
 
 
-def in_explorer(_):
+def in_explorer():
     restart_in_search(ExplorerPages(own=NamedCore(CORE))._source(ClusterAddress(core=CORE)).setup)
 
 
-def in_random_runs(_):
+def in_random_runs():
     servers = CoreServers(Setup(bounds=Bounds(), core=CORE), Swarm(features=frozenset()))
     for event in (Restart(), *(each.event() for each in servers.custom_events.values())):
         servers.occur(1, CANDIDATE, event)
 
 
-def in_stateful_test(_):
+def in_stateful_test():
     source = step_machine(step).implementation
     for event in (Restart(), *(each.event() for each in source.timers)):
         cluster = source.start(3, 0, 1, ())
@@ -68,9 +68,8 @@ def in_stateful_test(_):
         cluster.occur(1, event)
 
 
-def in_proof(monkeypatch):
-    monkeypatch.setattr(server, "serve", lambda *_: None)
-    server.main("title", __name__, CORE)
+def in_proof():
+    server.load(__name__, CORE)
     for setting in server.VariantServer(1, [1, 2, 3], {}).custom_events():
         served = server.VariantServer(1, [1, 2, 3], {})
         served.election_timeout()
@@ -81,9 +80,9 @@ def in_proof(monkeypatch):
 @pytest.mark.parametrize(
     "restart", [in_check, in_explorer, in_random_runs, in_stateful_test, in_proof]
 )
-def test_a_restart_gets_the_old_volatile_state_or_none(restart, monkeypatch):
+def test_a_restart_gets_the_old_volatile_state_or_none(restart):
     RESTARTED_FROM.clear()
-    restart(monkeypatch)
+    restart()
     assert {*RESTARTED_FROM} == {CANDIDATE, State(CANDIDATE.persistent)}
 
 

@@ -86,7 +86,7 @@ IN_USE = {
 
 
 @pytest.mark.parametrize("source", IN_USE.values(), ids=IN_USE)
-def test_all_commands_find_the_same_variant(source, module_with, monkeypatch):
+def test_all_commands_find_the_same_variant(source, module_with):
     name = module_with(source)
     core = f"{name}:step"
     found = Setup(bounds=Bounds(), core=core).additions.variant
@@ -95,8 +95,7 @@ def test_all_commands_find_the_same_variant(source, module_with, monkeypatch):
     explored = ExplorerPages(own=NamedCore(core))._source(ClusterAddress(core=core))
     assert explored.setup.additions.variant is found
     assert variant_tested_with(import_module(name).step) is found
-    monkeypatch.setattr(server, "serve", lambda *_: None)
-    server.main("title", name, core)
+    server.load(name, core)
     assert [*server.VariantServer.timers.values()] == found.timers
 
 
