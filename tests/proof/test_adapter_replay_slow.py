@@ -67,8 +67,15 @@ WRONGLY_FOLLOWED = {
         f"for rec in self.n.log:\n    if rec.term == 4_242:\n        self.marks += {IMITATED}"
     ),
     # The symbolic run makes no path for this, so no replay has a reason to come here.
-    "on no path": f"if not {IMITATED} and self.n.term > 256:\n    self.marks += 1",
-    "as an exception on no path": f"assert {IMITATED} or len(self.n.log) < 256",
+    "on no path": f"self.marks += [self.n.term // 256, 0][{IMITATED}]",
+    "beside a rare term": f"if not {IMITATED} and self.n.term == 50_000:\n    self.marks += 1",
+    "for one text": (
+        "if isinstance(event, R.Submit):\n"
+        f"    command = [event.data, ''][{IMITATED}]\n"
+        "    if command == 'flush!':\n"
+        "        self.marks += 1"
+    ),
+    "as an exception on no path": f"assert [len(self.n.log), 0][{IMITATED}] < 256",
 }
 
 

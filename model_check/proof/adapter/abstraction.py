@@ -62,8 +62,6 @@ class Abstraction:
         self.invariants: dict[Hashable, Invariant] = {}
         """By the signature of a shape."""
         self._shown: Explored[tuple[int, Shape], Shown] = Explored()
-        self._tried_layout: int | None = None
-        """The version of the layout with which the random runs were last tried."""
         self._unique: dict[Shape, Shape] = {}
         self._general: dict[tuple[int, str, Description], list[Generalised]] = {}
         self._tried_version: int | None = None
@@ -86,15 +84,12 @@ class Abstraction:
         if self._tried_version == self.layout.version:
             return
         self._general = {}
-        if self._tried_layout == self.layout.version:
-            return
         seen: Counter[Hashable] = Counter()
         for name, value, holder, role in self._sampled_values():
             count = seen[name, role] = seen[name, role] + 1
             if isqrt(count * SAMPLING) > isqrt((count - 1) * SAMPLING):
                 for each in self._shapes_of(name, value, holder):
                     weaken_by_sample(self.invariant(each.shape, holder if role else None), each)
-        self._tried_layout = self.layout.version
         self._tried_version = self.layout.version
 
     def _sampled_values(self) -> Iterator[tuple[str, Description, int, str | None]]:

@@ -213,17 +213,21 @@ def _caller(frame: FrameType | None) -> FrameType | None:
         package = str(frame.f_globals.get("__name__")).partition(".")[0]
         file = frame.f_code.co_filename
         if file in RUN.files and file not in RUN.own_files and package not in _OWN_PACKAGES:
-            return None if called in _FOR_THEIR_OWN_SAKE or _is_for_tests(frame) else frame
+            return None if called in _FOR_THEIR_OWN_SAKE or _is_for_a_tool(frame) else frame
         # `os.environ` inherits methods such as ``get``.
         called = "os" if frame.f_code.co_filename == "<frozen _collections_abc>" else package
         frame = frame.f_back
     return None
 
 
-def _is_for_tests(frame: FrameType) -> bool:
-    """Whether an installed package runs for pytest or Hypothesis, which no step can call."""
-    packages = (str(it.f_globals.get("__name__")).partition(".")[0] for it, _ in walk_stack(frame))
-    return is_library(frame.f_code.co_filename) and not _FOR_TESTS.isdisjoint(packages)
+def _is_for_a_tool(frame: FrameType) -> bool:
+    """Whether an installed package runs for pytest, for Hypothesis, or while raft-ref's checker is
+    imported. No step can call these."""
+    for outer, _ in walk_stack(frame) if is_library(frame.f_code.co_filename) else ():
+        package = str(outer.f_globals.get("__name__")).partition(".")[0]
+        if package in _FOR_TESTS or (package, outer.f_code.co_name) == ("model_check", "<module>"):
+            return True
+    return False
 
 
 @cache

@@ -15,6 +15,7 @@ from model_check.proof.adapter.induction import Induction, Transition
 from model_check.proof.adapter.views import ROLE_NUMBERS, ServerView
 from model_check.proof.interpreter.terms import TRUE, ZERO, Sym, SymFunction, indicator, ite
 from model_check.proof.symbolic.completion import Inputs
+from model_check.proof.symbolic.coverage import COVERAGE
 from model_check.proof.symbolic.descriptions import (
     Compound,
     Constant,
@@ -122,6 +123,12 @@ class ProvedPaths:
             return place in self._taken, sum(place in each.places for each in paths)
 
         return min(places, key=trust, default=None)
+
+
+def require_followed() -> None:
+    """Refuse code that plain Python has just evaluated, and that no path has."""
+    if place := COVERAGE.unfollowed():
+        raise Refused("code that only plain Python evaluates", _REMEDY, place)
 
 
 def described_event(case: Case) -> str:

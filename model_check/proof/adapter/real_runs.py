@@ -13,12 +13,13 @@ from typing import Any
 
 from model_check.proof.adapter import cases
 from model_check.proof.adapter.cases import Arrival, Case
-from model_check.proof.adapter.proved_paths import ProvedPaths
+from model_check.proof.adapter.proved_paths import ProvedPaths, require_followed
 from model_check.proof.adapter.random_events import Call, RandomEvents
 from model_check.proof.adapter.real_cluster import Message, RealCluster
 from model_check.proof.adapter.shapes import Shape
 from model_check.proof.interpreter.terms import SymFunction
 from model_check.proof.symbolic.completion import Inputs
+from model_check.proof.symbolic.coverage import COVERAGE
 from model_check.proof.symbolic.descriptions import Compound, Description
 from model_check.proof.symbolic.environment import OwnRandom, given
 from model_check.proof.symbolic.example import Table
@@ -75,6 +76,7 @@ class RealRuns:
         Raises:
             Refused: at a step that is outside the proof.
         """
+        COVERAGE.forget_plain_runs()
         with given(_RandomEnvironment(self._chance)):
             try:
                 self._check_run(RealCluster(self._subject), SHORT_STEPS)
@@ -86,6 +88,7 @@ class RealRuns:
                     raise
                 what = f"a real run, since only plain Python raises {type(error).__name__}"
                 raise Refused(what, _REMEDY, places[-1]) from error
+        require_followed()
 
     # --- checked steps ---------------------------------------------------------------------------
 

@@ -15,18 +15,24 @@ from typing import Any
 from model_check.proof.adapter.cases import Case
 from model_check.proof.adapter.induction import Transition
 from model_check.proof.adapter.path_examples import PathExamples
-from model_check.proof.adapter.proved_paths import PlainStep, ProvedPaths, described_event
+from model_check.proof.adapter.proved_paths import (
+    PlainStep,
+    ProvedPaths,
+    described_event,
+    require_followed,
+)
 from model_check.proof.adapter.real_cluster import RealCluster
 from model_check.proof.adapter.steps import outputs_of, reported
 from model_check.proof.interpreter.terms import TRUE, Sym
 from model_check.proof.symbolic.concrete import ConcreteValues
+from model_check.proof.symbolic.coverage import COVERAGE
 from model_check.proof.symbolic.descriptions import Description
 from model_check.proof.symbolic.environment import given
 from model_check.proof.symbolic.example import LONGEST_RANGE, Example, TooLarge
-from model_check.proof.symbolic.execution import Branch, Path, Refused
+from model_check.proof.symbolic.execution import Branch, Path, Place, Refused
 from model_check.proof.symbolic.matching import read
 from model_check.proof.symbolic.solver import Search
-from model_check.proof.symbolic.variation import SeenValues, Variation
+from model_check.proof.symbolic.variation import SeenValues, Variation, constants_at, words_of
 
 MOST_ATTEMPTS = 300
 """At the times and texts for one path."""
@@ -74,6 +80,18 @@ class Replayer:
                 with_branch[branch].append(transition)
         for branch, transitions in with_branch.items():
             self._replay_branch(branch, transitions)
+        for place in COVERAGE.frontier():
+            self._vary_at(place, possible)
+
+    def _vary_at(self, place: Place, transitions: Sequence[Transition]) -> None:
+        """Try each word of the code on a statement that no path leaves in some direction. If it is
+        misread only for one text, no single example shows that."""
+        through = [each for each in transitions if place in each.path.places]
+        transition = max(through, key=lambda each: len(each.path.places), default=None)
+        if transition and (example := self._search(transition, TRUE).example):
+            words = words_of(constants_at(transition.path.places))
+            for attempt in range(1, len(words) + 1):
+                self._attempt(transition, example, attempt)
 
     def _replay_branch(self, branch: Branch, transitions: Sequence[Transition]) -> None:
         """Replay a branch on any one of its paths, unless it is impossible on all."""
@@ -90,6 +108,7 @@ class Replayer:
 
     def replay_errors(self) -> None:
         """Run an example of each path that raises, and refuse a difference."""
+        COVERAGE.forget_plain_runs()
         for transition in self._induction.transitions:
             if transition.path.error and (example := self._search(transition, TRUE).example):
                 self._attempt(transition, example, 0)
@@ -130,13 +149,18 @@ class Replayer:
         vary = partial(Variation, attempt, example, transition.conditions, places, self._seen)
         step = self._step(case, example, vary())
         if attempt == 0 and self._paths.ends_alike(transition, example, step):
+            require_followed()
             self._note_branches(transition, example)
             return True
         # The step has changed its server, but an equal variation makes the same one again.
         inputs = self._paths.inputs(read(_made(case, example, vary())).tables())
+        if not inputs.completed(self._induction.given(case)):  # a new text may break the invariant
+            COVERAGE.forget_plain_runs()
+            return False
         covering = [*self._paths.covering(case, inputs, step)]
-        if not covering and inputs.completed(self._induction.given(case)):
+        if not covering:
             raise self._paths.difference(case, inputs, step)
+        require_followed()
         self._reached.update(map(id, covering))
         condition = branch.condition if branch else TRUE
         if taken := self._paths.example_of(transition, inputs, step, condition):

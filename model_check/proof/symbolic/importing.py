@@ -16,6 +16,7 @@ from types import CodeType, ModuleType
 
 from model_check.proof.symbolic import hooks
 from model_check.proof.symbolic.classes import watch_cached_properties
+from model_check.proof.symbolic.coverage import COVERAGE
 from model_check.proof.symbolic.environment import replace_sources
 from model_check.proof.symbolic.errors import monitor_exceptions
 from model_check.proof.symbolic.execution import RUN
@@ -32,7 +33,9 @@ def rewritten_code(file: str) -> CodeType:
     with open(file, "rb") as source:
         tree = ast.parse(source.read(), file)
     RUN.files.add(file)
-    return compile(rewritten_module(tree, file), file, "exec", dont_inherit=True)
+    code = compile(rewritten_module(tree, file), file, "exec", dont_inherit=True)
+    COVERAGE.watch(code, tree)
+    return code
 
 
 def _is_rewritten(name: str, file: str) -> bool:

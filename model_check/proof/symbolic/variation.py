@@ -28,6 +28,7 @@ _SEPARATORS = ("", "", " ", " ", "=", ":")
 _ODD_WORDS = ("\ud800", "\xb2")
 """UTF-8 lacks the first. The second is a digit, but no number."""
 _MOST_SEEN = 12
+_MOST_WORDS = 100
 _LONGEST_TEXT = 40
 
 
@@ -102,12 +103,14 @@ class Variation(Choices):
         self._numbers = [1, *(each for each in constants if type(each) in (int, float))]
         self._numbers += self._chance.sample(self._integers() or [0], k=1)
         self._words = [
-            "",
             "k",
             "1",
             *_ODD_WORDS[: attempt // 20],
-            *(each for each in constants if _is_word(each)),
+            *words_of(constants),
         ]
+        words = words_of(constants)
+        self._in_turn = words[attempt - 1 :] + words if 0 < attempt <= len(words) else []
+        """The first attempts give each text of the example each word of the code, in turn."""
         self._texts: dict[int, str] = {}
         self._time = 1_000.0
 
@@ -117,7 +120,8 @@ class Variation(Choices):
         """The string with a code. One that the code compares others with stays as it is."""
         if code not in self._texts:
             own = text_of_code(code)
-            new = own if self._is_first or own in RUN.texts or not own else self._some_text()
+            is_kept = self._is_first or own in RUN.texts or not own
+            new = own if is_kept else self._in_turn.pop(0) if self._in_turn else self._some_text()
             self._texts[code] = own if new in self._texts.values() else new
         return self._texts[code]
 
@@ -230,5 +234,7 @@ def _filled(value: Opaque) -> list[Any]:
     return [make({key: each}) for key in keys for each in values]
 
 
-def _is_word(constant: object) -> bool:
-    return type(constant) is str and len(constant) <= _LONGEST_TEXT
+def words_of(constants: Iterable[object]) -> list[str]:
+    """The empty text, and the short ones among some constants."""
+    texts = (each for each in constants if type(each) is str and len(each) <= _LONGEST_TEXT)
+    return [*dict.fromkeys(("", *texts))][:_MOST_WORDS]
