@@ -210,7 +210,8 @@ def _caller(frame: FrameType | None) -> FrameType | None:
     """The frame of the user's code for which ``frame`` works, if it does."""
     called = ""
     while frame and not frame.f_code.co_filename.startswith(_IMPORTING):
-        package = str(frame.f_globals.get("__name__")).partition(".")[0]
+        names = frame.f_globals
+        package = str(names.get("__package__") or names.get("__name__")).partition(".")[0]
         file = frame.f_code.co_filename
         if file in RUN.files and file not in RUN.own_files and package not in _OWN_PACKAGES:
             return None if called in _FOR_THEIR_OWN_SAKE or _is_for_a_tool(frame) else frame

@@ -13,8 +13,8 @@ without being followed is refused.
 - `stand_ins` has the base of all stand-ins, and that of data whose content is not followed. The
   others are in `scalars` with its `arithmetic`, `lists`, `subsets`, `encodings` and `iteration`.
 - Data that is not followed has one of the `domains`. Its operations are in `unknown_arithmetic`,
-  `unknown_comparisons`, `unknown_methods`, `unknown_containers` and `unknown_calls`, on top of
-  `operands` and `lengths`.
+  `unknown_comparisons`, `unknown_methods`, `unknown_containers`, `unknown_times` and
+  `unknown_calls`, on top of `operands`, `lengths` and `formats`.
 - `orders` and `unordered_lists` keep the order of a set unknown.
 - `heap` turns live `objects` into immutable `descriptions`, and back. `sameness` compares those,
   `merging` joins them, and `opaques` drops their content. `branches` uses them to merge paths, and
@@ -23,5 +23,12 @@ without being followed is refused.
 - `library` lists the models of Python's library. They are in `built_ins`, `operations`, `texts`,
   `copies`, `loggers` and `methods`; and in `python_models`, `python_iterators`, `python_sorting`,
   `python_objects` and `python_containers`, with their `primitives`.
-- `concrete` makes plain values from a solver's example, and compares them with a description.
+- `environment` has clocks and random numbers, and `growth` finds numbers that do not stay small.
+
+Plain runs check all that:
+
+- `concrete` makes plain values from an `example`, with real `counterparts` for the models' objects,
+  and a `variation` of what is not followed.
+- `matching` compares plain values with a description, and `completion` finds the unknowns with
+  which a real call lies on a path. `coverage` finds code that only plain runs evaluate.
 """
