@@ -9,9 +9,9 @@ from model_check.proof.adapter.invariants import ROUNDS
 from model_check.proof.adapter.shapes import Shape
 from model_check.proof.adapter.words import in_words
 from model_check.proof.interpreter.terms import SymFunction
-from model_check.proof.symbolic.execution import Refused
+from model_check.proof.symbolic.execution import RUN, Refused
 from model_check.proof.symbolic.formulas import at
-from model_check.proof.symbolic.growth import REMEDY, Update, doubling
+from model_check.proof.symbolic.growth import REMEDY, SMALL_LENGTHS, Update, doubling, is_scaled_up
 
 
 def refuse_doubling(induction: Induction) -> None:
@@ -21,6 +21,11 @@ def refuse_doubling(induction: Induction) -> None:
         for made in transition.made:
             for name in _numbers(made.shape):
                 updates[Update(name, at(made.binding[name], ANY_POSITION))].append(transition)
+    if SMALL_LENGTHS in RUN.assumptions:
+        for name, term in updates:
+            if is_scaled_up(term):
+                what = f"`{name.name}`, which may be too large for a length or a position"
+                raise Refused(what, "Store it without the large factor or constant.", None)
     # Indexes in messages are often added, such as a first index and a number of entries.
     for update, does_so in doubling(updates, lambda each: each.name.startswith(SERVER)):
         for each in updates[update]:

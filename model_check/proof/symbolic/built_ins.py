@@ -45,7 +45,7 @@ from model_check.proof.symbolic.objects import (
 from model_check.proof.symbolic.operands import with_class
 from model_check.proof.symbolic.operations import is_stand_in
 from model_check.proof.symbolic.orders import require_order
-from model_check.proof.symbolic.scalars import Choice, decided, index_term, number, term_from
+from model_check.proof.symbolic.scalars import Choice, decided, machine_integer, number, term_from
 from model_check.proof.symbolic.stand_ins import Store, Unknown
 from model_check.proof.symbolic.subsets import SymbolicSubset, real, undecided
 from model_check.proof.symbolic.unknown_arithmetic import converted
@@ -60,8 +60,10 @@ from model_check.proof.symbolic.unordered_lists import UnorderedList, in_one_ord
 
 
 def _length(value: Any) -> Any:
-    if type(value) in (SymbolicList, SymbolicRange):
+    if type(value) is SymbolicList:
         return number(value.length)
+    if type(value) is SymbolicRange:
+        return machine_integer(number(value.length))
     if type(value) is SymbolicSubset:
         return value.size()
     if type(value) is UnorderedList:
@@ -72,7 +74,7 @@ def _length(value: Any) -> Any:
         return size_of(value)
     if type(getattr(type(value), "__len__", None)) is not types.FunctionType:
         return real_call(len, value)
-    count = number(index_term(RUN.models.called(type(value).__len__, value)))
+    count = machine_integer(RUN.models.called(type(value).__len__, value))
     if count < 0:
         raise deliberate(ValueError("__len__() should return >= 0"))
     return count
@@ -192,7 +194,7 @@ def _to_sequence(kind: type, values: Any = (), /) -> Any:
 
 def _to_deque(iterable: Any = (), maxlen: Any = None) -> Any:
     """A deque with a limit mostly records the latest events, so its content is not followed."""
-    if maxlen is not None and number(index_term(maxlen)) < 0:
+    if maxlen is not None and machine_integer(maxlen) < 0:
         raise deliberate(ValueError("maxlen must be non-negative"))
     values = _to_sequence(deque, iterable)
     if maxlen is None:

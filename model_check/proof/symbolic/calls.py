@@ -11,7 +11,7 @@ import sys
 from collections import OrderedDict, deque
 from collections.abc import Callable
 from dataclasses import dataclass
-from enum import Enum, EnumType
+from enum import Enum, EnumType, Flag
 from functools import _lru_cache_wrapper, partial, reduce
 from inspect import CO_VARARGS
 from types import (
@@ -287,12 +287,21 @@ def _member(kind: Any, value: Any) -> Any:
     """Call an `Enum`."""
     if type(value) is Choice:
         value = value.decided()
-    found = key_among([each.value for each in kind], value) if is_stand_in(value) else value
+    if is_stand_in(value) and not issubclass(kind, Flag):
+        _require_no_aliases(kind)
+    found = key_among([each._value_ for each in kind], value) if is_stand_in(value) else value
     if found is not MISSING:
         return real_call(kind, found)
     if kind._missing_.__func__ is not vars(Enum)["_missing_"].__func__:
         return real_call(kind, decided(value))
     raise deliberate(ValueError(f"the value is not a valid {kind.__name__}"))
+
+
+def _require_no_aliases(kind: Any) -> None:
+    """Refuse an `Enum` that finds its members by other values than their own."""
+    known = [(id(value), id(member)) for value, member in kind._value2member_map_.items()]
+    if kind._unhashable_values_ or known != [(id(each._value_), id(each)) for each in kind]:
+        RUN.refuse(f"a search of {kind.__name__}, which has further values", "Use a dict for them.")
 
 
 @dataclass(frozen=True, slots=True)

@@ -40,10 +40,9 @@ from model_check.proof.symbolic.objects import Attribute, indexed_dict
 from model_check.proof.symbolic.opaques import domain_of
 from model_check.proof.symbolic.operands import narrowed, refuse
 from model_check.proof.symbolic.orders import has_order
+from model_check.proof.symbolic.own_operators import ARITHMETIC, ORDERINGS
 from model_check.proof.symbolic.sameness import are_same, may_be_same
 from model_check.proof.symbolic.stand_ins import (
-    ARITHMETIC,
-    ORDERINGS,
     StandIn,
     Store,
     Unknown,
@@ -125,6 +124,10 @@ class Encoded(StandIn):
         both = self.description(), other.description()
         if not all(map(_determines_text, both)):
             return guess()
+        if not all(_has_text_of_its_own(it) for each in both for it in within_description(each)):
+            RUN.refuse(
+                "a comparison of the texts of these values", "Compare the values themselves."
+            )
         surely, possibly = are_same(*both), may_be_same(*both)
         return RUN.decide(surely) or (possibly is not surely and RUN.decide(possibly) and guess())
 
@@ -150,6 +153,21 @@ def _determines_text(value: Description) -> bool:
     """Whether equal descriptions give equal texts. A pickle also shows which strings are one."""
     names = (getattr(getattr(it, "kind", None), "name", "") for it in within_description(value))
     return PICKLE.name not in names and has_order(value)
+
+
+def _has_text_of_its_own(part: Description) -> bool:
+    """Whether just the parts with an equal description have the same text. Two classes may have
+    one name, and the keys 1 and True are equal."""
+    match part:
+        case Constant():
+            return type(part.value) in copies.LITERALS
+        case OneOf():
+            return all(_has_text_of_its_own(option) for _, option in part.options)
+        case Compound() | Subset():
+            is_plain = isinstance(part.kind, Encoding) or part.kind in (list, tuple, dict)
+            return is_plain and all(type(key) in (int, str) for key in part.keys)
+        case _:
+            return True
 
 
 def _content_of_json(text: str, encoding: Encoding) -> Description | None:

@@ -23,6 +23,7 @@ from model_check.proof.symbolic.domains import ASCII_TEXT, LARGEST_COUNT, Domain
 from model_check.proof.symbolic.errors import deliberate, real_call
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.formulas import unknowns_in
+from model_check.proof.symbolic.growth import DRAWN
 from model_check.proof.symbolic.heap import is_constant
 from model_check.proof.symbolic.operands import is_within
 from model_check.proof.symbolic.scalars import any_integer, index_term, number
@@ -30,7 +31,6 @@ from model_check.proof.symbolic.stand_ins import Unknown
 from model_check.proof.symbolic.unknown_times import clock_reading
 
 _CLOCKS = ("time", "monotonic", "perf_counter", "process_time")
-_DRAWN = " drawn"
 _ASSUMPTION = "Clocks and random numbers may have any value below 2**64."
 
 
@@ -70,7 +70,7 @@ def given(environment: Environment) -> Iterator[None]:
 
 def draws_in(formulas: Iterable[Sym]) -> list[SymFunction]:
     """The unknowns for the integers that a path has drawn, in the order of the draws."""
-    found = {it for each in formulas for it in unknowns_in(each) if it.name.endswith(_DRAWN)}
+    found = {it for each in formulas for it in unknowns_in(each) if it.name.endswith(DRAWN)}
     return sorted(found, key=lambda each: (len(each.name), each.name))
 
 
@@ -156,7 +156,7 @@ def _below(bound: Any = None) -> Any:
         RUN.refuse("a random integer that may exceed 2**64", "Limit the range, as with `min`.")
     if RUN.chance:
         return RUN.chance.randrange(bound or 1_000)
-    term = RUN.fresh(suffix=_DRAWN)
+    term = RUN.fresh(suffix=DRAWN)
     RUN.assume(term >= 0, *([] if bound is None else [term < index_term(bound)]))
     return number(term)
 

@@ -54,9 +54,14 @@ def accepted[E: BaseException](error: E, raiser: CodeType | None = None) -> E:
     return error
 
 
-def has_real_arguments(error: BaseException) -> bool:
-    """Whether the ``args`` of an exception are those of Python's. A model has its own messages."""
-    return type(error) is KeyError or bool(vars(error).get(_ACCEPTED, True))
+def has_real_attribute(error: BaseException, name: str) -> bool:
+    """Whether an attribute of an exception is as in Python. A model fills in next to none, and an
+    exception of the prover's may be the context of any other."""
+    if name in ("__context__", "__traceback__"):
+        return False
+    if name in ("__class__", "add_note") or (name == "args" and type(error) is KeyError):
+        return True
+    return bool(vars(error).get(_ACCEPTED, True))
 
 
 def require_genuine(error: BaseException, *, is_in_model: bool = False) -> None:

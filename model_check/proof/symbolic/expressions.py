@@ -153,15 +153,33 @@ class ExpressionRewriter:
             value = hook("with_ordered_parts", value, ast.Constant(depths))  # type: ignore[arg-type]
         return ast.Tuple(parts, ast.Store()), value
 
+    def check_of(self, pattern: ast.pattern) -> list[ast.match_case]:
+        """A case that never matches, and checks the class patterns within a pattern, if any."""
+        checks: list[ast.expr] = []
+        for each in ast.walk(pattern):
+            if isinstance(each, ast.MatchClass):
+                parts: list[Any] = [len(each.patterns), tuple(each.kwd_attrs)]
+                find = lambda_of([], self.visit(each.cls))
+                checks.append(ast.Tuple([find, *map(ast.Constant, parts)], ast.Load()))
+        test = ast.copy_location(hook("require_plain_patterns", *checks), pattern)
+        return [ast.match_case(ast.MatchAs(), test, [ast.Pass()])] if checks else []
+
+    def _within_pattern(self, node: ast.AST) -> ast.AST:
+        if isinstance(node, ast.pattern):
+            return self.pattern(node)  # type: ignore[no-any-return]
+        if isinstance(node, ast.Attribute):
+            value = ast.Attribute(hook("boxed", self.visit(node)), "value", ast.Load())
+            return ast.copy_location(value, node)
+        return node
+
     def pattern(self, node: Any) -> Any:
         """The rewritten form of a pattern."""
         if isinstance(node, ast.MatchSingleton):
             return ast.copy_location(
                 ast.MatchClass(hook_value(f"Is{node.value}"), [], [], []), node
             )
-        own = mapped(
-            node, lambda each: self.pattern(each) if isinstance(each, ast.pattern) else each
-        )
+        kind = node.cls if isinstance(node, ast.MatchClass) else None
+        own = mapped(node, lambda each: each if each is kind else self._within_pattern(each))
         if isinstance(own, ast.MatchClass):
             own = ast.MatchClass(hook_value("Followed"), [own], [], [])
         elif isinstance(own, ast.MatchSequence | ast.MatchMapping):

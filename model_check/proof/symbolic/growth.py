@@ -5,6 +5,7 @@ doubles gets there in a thousand steps. So the proof may take numbers to be smal
 them is computed, again and again, from more than once its own value.
 """
 
+import sys
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterator, Mapping
 from fractions import Fraction
@@ -16,7 +17,12 @@ from model_check.proof.interpreter.terms import Sym, SymFunction, conjunction, l
 from model_check.proof.symbolic.formulas import unknown
 
 REMEDY = "Give it a limit, as in `min(2 * delay, 1000)`."
+DRAWN = " drawn"
+"""The end of the name of a random integer."""
+SMALL_LENGTHS = "No number that a length or a position is computed from reaches 2**53."
 _COUNT = 2**64
+_LENGTH = 2**53
+_LARGEST_STEP = 2**32
 _LARGEST = unknown("the largest number so far")()
 
 type Weights = Mapping[SymFunction | None, Fraction]
@@ -49,6 +55,20 @@ def weights(term: Sym) -> Weights:
         case _:
             found[term.data if term.op == "apply" else None] += 1
     return dict(found)
+
+
+def fits_machine_word(term: Sym) -> bool:
+    """Whether a term is within `sys.maxsize`, given `SMALL_LENGTHS`."""
+    own = weights(term)
+    bounds = (own[it] * (_COUNT if it.name.endswith(DRAWN) else _LENGTH) for it in own if it)
+    return sum(bounds) + own.get(None, 0) <= sys.maxsize
+
+
+def is_scaled_up(term: Sym) -> bool:
+    """Whether a term has so large a factor or constant that it could soon break `SMALL_LENGTHS`."""
+    own = weights(term)
+    factor = sum(weight for name, weight in own.items() if name)
+    return factor * _LENGTH > sys.maxsize or own.get(None, 0) > _LARGEST_STEP
 
 
 def doubling(

@@ -4,11 +4,12 @@ import sys
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from types import BuiltinFunctionType, FunctionType
+from types import BuiltinFunctionType, FunctionType, SimpleNamespace
 from typing import Any
 
 from model_check.proof.symbolic.branches import Signal
 from model_check.proof.symbolic.calls import call_with_items, callee
+from model_check.proof.symbolic.class_patterns import require_plain_patterns
 from model_check.proof.symbolic.classes import prepare_class
 from model_check.proof.symbolic.errors import accepted, real_call
 from model_check.proof.symbolic.execution import MOST_STATEMENTS, RUN, Place
@@ -77,6 +78,7 @@ __all__ = [
     "ordered_within",
     "repeat",
     "require_order",
+    "require_plain_patterns",
     "sequence",
     "spliced",
     "unpacked",
@@ -105,6 +107,11 @@ def at(place: Place) -> None:
     RUN.statements += 1
     if RUN.statements > MOST_STATEMENTS:
         RUN.refuse("a loop that does not seem to end", "Look at its condition.")
+
+
+def boxed(value: object) -> SimpleNamespace:
+    """An object with this ``value``. A pattern may name a value only as an attribute."""
+    return SimpleNamespace(value=value)
 
 
 def new_tuple(items: list[Any]) -> Any:

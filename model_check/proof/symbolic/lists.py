@@ -16,9 +16,10 @@ from model_check.proof.symbolic.errors import deliberate, real_call
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.formulas import POSITION, at, within
 from model_check.proof.symbolic.heap import as_rows, copy_described, element_of, items_of
+from model_check.proof.symbolic.own_operators import ORDERINGS
 from model_check.proof.symbolic.sameness import equality
-from model_check.proof.symbolic.scalars import index_term, number
-from model_check.proof.symbolic.stand_ins import ORDERINGS, ListStore, StandIn, define
+from model_check.proof.symbolic.scalars import index_term, machine_integer, number
+from model_check.proof.symbolic.stand_ins import ListStore, StandIn, define
 
 
 def sequence(items: list[Any], kind: type = list) -> Any:
@@ -265,14 +266,14 @@ class SymbolicList(ListStore, made_as="list"):
 
     def insert(self, index: object, value: object, /) -> None:
         """Add an element before an index."""
-        position = self._bound(number(index_term(index)), ZERO)
+        position = self._bound(machine_integer(index), ZERO)
         self._replace(position, position, [value])
 
     def pop(self, *index: object) -> Any:
         """Remove the element at an index, or the last one, and return it."""
         if len(index) > (self.kind is list):
             raise deliberate(TypeError("pop() got too many arguments"))
-        return self._take(number(index_term(index[0])) if index else -1)
+        return self._take(machine_integer(index[0]) if index else -1)
 
     def _take(self, index: object) -> Any:
         value = self[index]

@@ -9,15 +9,18 @@ import logging
 import logging.handlers
 import sys
 from collections import defaultdict
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from functools import partial
 from typing import Any
 
 from model_check.proof.symbolic import texts
+from model_check.proof.symbolic.domains import has_special_methods
 from model_check.proof.symbolic.errors import real_call
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.heap import is_constant
+from model_check.proof.symbolic.own_operators import is_of_library
 from model_check.proof.symbolic.scalars import decided
+from model_check.proof.symbolic.stand_ins import StandIn, Store
 
 LEVELS = {
     "debug": logging.DEBUG,
@@ -48,13 +51,33 @@ def _log(
     if not _is_enabled(logger, level):
         return
     _require_plain(logger)
-    if type(stacklevel) is not int or not (extra is None or type(extra) is dict):
-        RUN.refuse("these options of a logger", "Give `extra` as a dict.")
+    if not _are_plain_options(exc_info, extra, stack_info, stacklevel):
+        RUN.refuse("these options of a logger", "Give `extra` as a dict, and flags as constants.")
+    if len(arguments) == 1 and _is_mapping_with_methods(arguments[0]):
+        RUN.refuse("a mapping of this class as the only argument of a logger", "Log a plain dict.")
     # It raises KeyError for a key such as "name", which a record has already.
     real_call(logger.makeRecord, "", 0, "", 0, "", (), None, extra=dict.fromkeys(extra or ()))
     errors = (sys.exception(), exc_info) if exc_info else ()
     for value in (msg, *arguments, *errors, *(extra or {}).values()):
         show_silently(value)
+
+
+def _are_plain_options(exc_info: object, extra: Any, stack_info: object, level: object) -> bool:
+    is_error = issubclass(type(exc_info), BaseException) and not has_special_methods(type(exc_info))
+    return (
+        (exc_info is None or type(exc_info) is bool or is_error)
+        and (extra is None or (type(extra) is dict and all(type(key) is str for key in extra)))
+        and type(stack_info) is bool
+        and type(level) is int
+    )
+
+
+def _is_mapping_with_methods(value: object) -> bool:
+    """Whether a record may run code when it tests a lone argument, and looks up keys in it."""
+    if issubclass(type(value), StandIn) and not issubclass(type(value), Store):
+        return False
+    is_dict = type(value) is dict or (is_of_library(type(value)) and value.__class__ is dict)
+    return not is_dict and isinstance(value, Mapping)
 
 
 def show_silently(value: object) -> None:

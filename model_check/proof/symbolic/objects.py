@@ -46,7 +46,7 @@ _BASE_MODULES = ("abc", "collections.abc")
 _WRITING_METHODS = ("collections", "contextlib", "dataclasses", "functools", "reprlib", "typing")
 """The modules whose decorators give a class methods, which only call those that it has."""
 _GENERATED = re.compile(r"<string>|<attrs generated")
-_HARMLESS = (WrapperDescriptorType, GetSetDescriptorType, MemberDescriptorType, attrgetter)
+_HARMLESS = (WrapperDescriptorType, GetSetDescriptorType, MemberDescriptorType)
 _METHODS_IN_C = (MethodDescriptorType, WrapperDescriptorType)
 _IMMUTABLE = 1 << 8
 """The flag of a class whose attributes cannot be set."""
@@ -148,6 +148,8 @@ def _called_by_python(kind: type) -> Iterator[object]:
 
 def _is_followed(function: Any) -> bool:
     """Whether a call can neither read nor keep anything that the symbolic run does not see."""
+    if type(function) is attrgetter:  # beyond the object itself, it could meet a stand-in
+        return not any("." in name or name.startswith("__") for name in function.__reduce__()[1])
     if type(function) is not FunctionType:
         is_of_object = any(function is each for each in vars(object).values())
         is_harmless = type(function) in _HARMLESS or is_of_object

@@ -20,7 +20,7 @@ from model_check.proof.symbolic.descriptions import Constant
 from model_check.proof.symbolic.domains import SCALARS, Domain, domain_of_constant
 from model_check.proof.symbolic.errors import deliberate
 from model_check.proof.symbolic.execution import RUN
-from model_check.proof.symbolic.scalars import Choice, Number, require_plain_operators
+from model_check.proof.symbolic.scalars import Choice, Number, require_plain_scalar
 from model_check.proof.symbolic.stand_ins import StandIn, Unknown, remembered
 
 
@@ -38,7 +38,7 @@ def operand(value: Any) -> Any:
     if type(value) is Unknown:
         is_none = value.kind is NoneType
         return None if is_none else RUN.answers.get((value.identity, "value"), value)
-    require_plain_operators(value)
+    require_plain_scalar(value)
     if isinstance(value, Enum) and issubclass(type(value), int | str):  # compared by its value
         return int.__index__(value) if isinstance(value, int) else str.__str__(value)
     return value

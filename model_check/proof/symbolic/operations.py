@@ -3,6 +3,7 @@
 `rewriting` puts a call of one of these functions in the place of each such operator.
 """
 
+import builtins
 import dis
 import operator
 import sys
@@ -11,17 +12,27 @@ from collections.abc import Mapping, Set
 from datetime import datetime
 from functools import cache, partial
 from traceback import walk_stack
-from types import CodeType, FunctionType, MethodType
+from types import CodeType, FunctionType, GeneratorType, MethodType
 from typing import Any, NoReturn
 
 from model_check.proof.interpreter.terms import disjunction
 from model_check.proof.symbolic.arithmetic import note_threshold
+from model_check.proof.symbolic.descriptions import (
+    ATOMS,
+    AnyOrder,
+    Compound,
+    Constant,
+    OneOf,
+    Rows,
+    within_description,
+)
 from model_check.proof.symbolic.domains import CONTAINERS, AnyObject
 from model_check.proof.symbolic.encodings import Encoded
-from model_check.proof.symbolic.errors import deliberate, has_real_arguments, real_call
+from model_check.proof.symbolic.errors import deliberate, has_real_attribute, real_call
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.heap import copy_described, is_constant
 from model_check.proof.symbolic.iteration import (
+    Generated,
     SymbolicRange,
     as_generated,
     as_symbolic,
@@ -37,9 +48,21 @@ from model_check.proof.symbolic.objects import (
 )
 from model_check.proof.symbolic.operands import identity, narrowed
 from model_check.proof.symbolic.orders import require_order
+from model_check.proof.symbolic.own_operators import (
+    EQUALITY,
+    require_plain_class,
+    require_plain_operators,
+)
 from model_check.proof.symbolic.sameness import may_be_same
-from model_check.proof.symbolic.scalars import Choice, Number, decided, index_term
-from model_check.proof.symbolic.stand_ins import StandIn, Store, Unknown, remembered
+from model_check.proof.symbolic.scalars import (
+    Choice,
+    Number,
+    decided,
+    index_term,
+    machine_integer,
+    number,
+)
+from model_check.proof.symbolic.stand_ins import ListStore, StandIn, Store, Unknown, remembered
 from model_check.proof.symbolic.subsets import SymbolicSubset, real, undecided
 from model_check.proof.symbolic.unknown_containers import UnknownContainer, View
 from model_check.proof.symbolic.unknown_methods import contains, element
@@ -51,9 +74,11 @@ _OF_THE_INTERPRETER = frozenset(
 )
 """The attributes that lead to rewritten code, or to state that no description has."""
 _OF_MODELS = f"{__package__}.python_"
-_OF_UNICODE_ERRORS = ("encoding", "end", "object", "reason", "start")
+_ERRORS = [it for it in vars(builtins).values() if type(it) is type and issubclass(it, Exception)]
 _HOOKED = frozenset(
-    {*_OF_UNICODE_ERRORS, "args", "gap", "gap_end", "members", "rows"}
+    {name for kind in _ERRORS for name in dir(kind) if not name.startswith("__")}
+    | {"colno", "doc", "pos", "default_factory", "first", "gap", "gap_end", "members", "rows"}
+    | {"_ahead", "_mapping", "_part", "is_exhausted", "producer", "stays_exhausted"}
     | {"_exceptions", "_flag", "_holds", "_is_free", "_real", "_step", "_value", "_values"}
 )
 """The other attributes that `attribute` checks: those of exceptions, and of the models."""
@@ -153,9 +178,12 @@ def attribute(thing: Any, name: str) -> Any:
         RUN.refuse(
             f"the attribute `{name}`", "Pass the value as an argument, or keep it in `self`."
         )
-    is_argument = name == "args" or (issubclass(kind, UnicodeError) and name in _OF_UNICODE_ERRORS)
-    if is_argument and issubclass(kind, BaseException) and not has_real_arguments(thing):
+    if issubclass(kind, BaseException) and not has_real_attribute(thing, name):
         RUN.refuse(f"`{name}` of this {kind.__name__}", "Tell exceptions apart by their classes.")
+    if name == "default_factory" and (kind is UnknownContainer or issubclass(kind, defaultdict)):
+        RUN.refuse("`default_factory` of a dict", "Keep the function in an attribute of your own.")
+    if kind is Generated and not hasattr(GeneratorType, name):
+        RUN.refuse(f"`{name}` of an iterator", "It has no such attribute.")
     if kind.__module__.startswith(_OF_MODELS) and _is_internal(thing, name):
         RUN.refuse(f"`{name}` of a {thing.__class__.__name__}", "It has no such attribute.")
     if name.startswith("__"):
@@ -198,7 +226,7 @@ def names_of_stand_ins() -> frozenset[str]:
     """The attributes that must be read by `attribute`."""
     kinds = (
         *(Choice, Encoded, Number, SymbolicList, SymbolicRange, SymbolicSubset),
-        *(Unknown, UnknownContainer, UnorderedList, View),
+        *(Unknown, UnknownContainer, UnorderedList, View, Generated),
     )
     own = (name for kind in kinds for name in dir(kind) if not name.startswith("__"))
     return _OF_THE_INTERPRETER.union(own, _HOOKED)
@@ -222,9 +250,45 @@ def _require_hashable(value: Any) -> None:
         RUN.refuse(f"a {value.__class__.__name__} as a key", "Use a number or a string.")
 
 
+def require_plain_keys(*values: Any) -> None:
+    """Refuse keys, or parts of them, for which ``==`` may not agree with the hash."""
+    for value in values:
+        kind = type(value)
+        if kind is Rows:
+            for part in within_description(value):
+                _require_plain_part(part)
+        elif kind is AnyOrder or issubclass(kind, ListStore):
+            require_plain_keys(*(value if kind is AnyOrder else value.parts))
+        elif kind is not Number:
+            require_plain_operators(value, EQUALITY)
+            _require_hash_of_compared_fields(kind)
+            has_parts = kind not in ATOMS and not is_stand_in(value) and is_value_kind(kind)
+            if has_parts and not callable(value) and (found := contents(value)):
+                require_plain_keys(*found.keys, *found.values)
+
+
+def _require_plain_part(part: object) -> None:
+    match part:
+        case Constant():
+            require_plain_keys(part.value)
+        case OneOf():
+            require_plain_keys(*(option.value for _, option in part.options))
+        case Compound(kind=type() as kind):
+            require_plain_class(kind, EQUALITY)
+            _require_hash_of_compared_fields(kind)
+        case _:
+            pass
+
+
+def _require_hash_of_compared_fields(kind: type) -> None:
+    if any(it.hash and not it.compare for it in getattr(kind, "__dataclass_fields__", {}).values()):
+        RUN.refuse(f"a {kind.__qualname__} as a key", "Let it hash only fields that it compares.")
+
+
 def key_among(keys: Any, value: object) -> Any:
     """The key that equals a value, which may have unknowns; `MISSING` if there is none."""
     _require_hashable(value)
+    require_plain_keys(value, *keys)
     return next((key for key in keys if key == value), MISSING)
 
 
@@ -249,6 +313,7 @@ def is_in(value: Any, container: Any) -> bool:
 
 
 def _is_among_constants(value: Choice | Number, constants: Any) -> bool:
+    require_plain_keys(value, *constants)
     if type(value) is Number or any(type(each) is tuple for each in constants):
         return any(value == each for each in constants)
     formulas = [value.equals(each) for each in constants]
@@ -328,6 +393,8 @@ def spliced(iterable: Any) -> list[Any]:
     """The `ListStore.parts` for ``*iterable`` in a list or a tuple."""
     if type(iterable) in (list, tuple):
         return list(iterable)
+    if type(iterable) is SymbolicRange:  # Python asks for its length first
+        machine_integer(number(iterable.length))
     if type(iterable) is not SymbolicList:
         iterable = RUN.models.to_list(iterable)
     items: list[Any] = iterable.parts

@@ -17,15 +17,32 @@ from model_check.proof.symbolic.errors import real_call
 from model_check.proof.symbolic.execution import RUN, Interruption, note_traceback
 from model_check.proof.symbolic.iteration import Generated, SymbolicRange, opened
 from model_check.proof.symbolic.lists import SymbolicList
-from model_check.proof.symbolic.operations import is_stand_in, item
+from model_check.proof.symbolic.operations import is_stand_in, item, require_plain_keys
 from model_check.proof.symbolic.orders import refuse_order
-from model_check.proof.symbolic.scalars import Choice, Number, any_integer, index_term, number
+from model_check.proof.symbolic.own_operators import require_plain_operators
+from model_check.proof.symbolic.scalars import (
+    Choice,
+    Number,
+    any_integer,
+    index_term,
+    machine_integer,
+    number,
+)
 from model_check.proof.symbolic.stand_ins import Unknown
 from model_check.proof.symbolic.subsets import real, undecided
 from model_check.proof.symbolic.unknown_containers import UnknownContainer
 from model_check.proof.symbolic.unordered_lists import UnorderedList, in_one_order, unordered_parts
 
-__all__ = ["any_integer", "convert_text", "in_one_order", "item", "opened"]
+__all__ = [
+    "any_integer",
+    "convert_text",
+    "in_one_order",
+    "item",
+    "machine_integer",
+    "opened",
+    "require_plain_keys",
+    "require_plain_operators",
+]
 
 
 def are_integers(*values: object) -> bool:

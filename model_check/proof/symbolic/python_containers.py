@@ -118,6 +118,7 @@ class IndexedDict(Mapping[int, Any]):
         return len(self.rows) - self.gap
 
     def __contains__(self, key: object) -> bool:
+        primitives.require_plain_keys(key)
         if not isinstance(key, int):
             return (
                 False if key is None or isinstance(key, str) else primitives.refuse_indexed_dict()
@@ -207,6 +208,7 @@ class ListedSet(Collection[Any]):
     """A set of unknown values, such as indexes. It lists its members, some perhaps twice."""
 
     def __init__(self, members: list[Any], kind: type = set) -> None:
+        primitives.require_plain_keys(members)
         self.members = members
         self.kind = kind
 
@@ -226,6 +228,7 @@ class ListedSet(Collection[Any]):
         return len(self._distinct())
 
     def __contains__(self, value: object) -> bool:
+        primitives.require_plain_keys(value)
         return value in self.members
 
     def __iter__(self) -> Iterator[Any]:
@@ -234,6 +237,7 @@ class ListedSet(Collection[Any]):
     def __or__(self, other: Iterable[Any]) -> ListedSet:
         if not isinstance(other, set | frozenset):
             return NotImplemented
+        primitives.require_plain_operators(other)
         return ListedSet(primitives.in_one_order([*self.members, *members_of(other)]), self.kind)
 
     def __ror__(self, other: Iterable[Any]) -> ListedSet:

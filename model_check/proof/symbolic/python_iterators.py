@@ -184,7 +184,7 @@ def sliced(values: Iterable[Any], first: Any, /, *others: Any) -> Iterator[Any]:
     for bound in (start, 0 if stop is None else stop):
         if not isinstance(bound, int):
             refuse_arguments("islice")
-        if bound < 0:
+        if primitives.machine_integer(bound) < 0:
             raise ValueError("the indices of islice() must not be negative")
     return _sliced(called(opened, values), start, None if stop is None else max(start, stop))
 

@@ -28,8 +28,8 @@ def bisection(
             primitives.refuse_sorting()
         return found
 
-    low = primitives.integer(lo)
-    high = len(a) if hi is None else primitives.integer(hi)
+    low = primitives.machine_integer(lo)
+    high = len(a) if hi is None else primitives.machine_integer(hi)
     if high < 0:
         primitives.refuse_arguments("bisect")
     if low < 0:

@@ -298,14 +298,13 @@ class _FunctionRewriter:
         return [ast.If(self._expression.visit(node.test), *branches)]
 
     def _match(self, node: ast.Match, context: _Context) -> list[ast.stmt]:
-        cases = [
-            ast.match_case(
-                self._expression.pattern(case.pattern),
-                case.guard and self._expression.visit(case.guard),
-                self._block(case.body, context) or [ast.Pass()],
-            )
-            for case in node.cases
-        ]
+        cases: list[ast.match_case] = []
+        for case in node.cases:
+            cases += self._expression.check_of(case.pattern)
+            pattern = self._expression.pattern(case.pattern)
+            guard = case.guard and self._expression.visit(case.guard)
+            body = self._block(case.body, context) or [ast.Pass()]
+            cases.append(ast.match_case(pattern, guard, body))
         return [ast.Match(self._expression.visit(node.subject), cases)]
 
     def _try(self, node: ast.Try, context: _Context) -> list[ast.stmt]:

@@ -7,10 +7,10 @@ truth values.
 import math
 import numbers
 import operator
+import sys
 from collections.abc import Callable
 from datetime import timedelta
 from enum import Flag
-from functools import cache
 from typing import Any, NamedTuple, NoReturn
 
 from model_check.proof.interpreter.terms import (
@@ -34,21 +34,19 @@ from model_check.proof.symbolic.descriptions import (
 from model_check.proof.symbolic.domains import ANY_TEXT
 from model_check.proof.symbolic.errors import deliberate, real_call
 from model_check.proof.symbolic.execution import RUN
+from model_check.proof.symbolic.growth import SMALL_LENGTHS, fits_machine_word
 from model_check.proof.symbolic.opaques import domain_of_term
-from model_check.proof.symbolic.stand_ins import (
+from model_check.proof.symbolic.own_operators import (
     ARITHMETIC,
     BITWISE,
+    EQUALITY,
     ORDERINGS,
-    StandIn,
-    Unknown,
-    define,
+    require_plain_operators,
 )
+from model_check.proof.symbolic.stand_ins import StandIn, Unknown, define
 
 MOST_VALUES = 12
 """An integer that Python needs as a real one gets a path for each value, if it has so few."""
-
-_BINARY = (*ARITHMETIC, *BITWISE)
-_OVERRIDABLE = (*_BINARY, *(f"r{name}" for name in _BINARY), *ORDERINGS, "eq", "ne", "hash")
 
 
 def number(term: Sym) -> Any:
@@ -56,29 +54,15 @@ def number(term: Sym) -> Any:
     return term.data if term.op == "number" else Number(term)
 
 
-def require_plain_operators(value: object) -> None:
-    """Refuse a number or a string whose class has operators of its own. Python asks such an operand
-    first, but only if the other one is a real number or string."""
-    kind: Any = type(value)
-    if kind is not int and kind is not Number and _overrides_operators(kind):
-        RUN.refuse(
-            f"a {type(value).__qualname__}, which has its own operators, beside an unknown",
-            "Use a plain number or string, and a function for the comparison.",
-        )
-
-
-@cache
-def _overrides_operators(kind: Any) -> bool:
-    if not issubclass(kind, int | str | float):
-        return False
-    methods = (getattr(kind, f"__{name}__", None) for name in _OVERRIDABLE)
-    files = (getattr(getattr(each, "__code__", None), "co_filename", None) for each in methods)
-    return any(file in RUN.files for file in files)
+def require_plain_scalar(value: object) -> None:
+    """Refuse a number or a string with operators of its own, of which only the value is kept."""
+    if issubclass(type(value), int | str | float):
+        require_plain_operators(value)
 
 
 def term_from(value: Any) -> Sym | None:
     """The term of an integer or a truth value, real or not; None for any other value."""
-    require_plain_operators(value)
+    require_plain_scalar(value)
     if type(value) is Number:
         return value.term
     if type(value) is Choice:
@@ -97,6 +81,17 @@ def index_term(value: Any) -> Sym:
     """
     term = term_from(value)
     return term_of(real_call(operator.index, value)) if term is None else term
+
+
+def machine_integer(value: Any) -> Any:
+    """An index that Python converts to a ``Py_ssize_t``. One that may overflow is refused."""
+    term = index_term(value)
+    if fits_machine_word(term):
+        if term.op != "number":
+            RUN.assumptions[SMALL_LENGTHS] = None
+    elif not RUN.is_certain((-sys.maxsize <= term) & (term <= sys.maxsize)):
+        RUN.refuse("a length or a position that may exceed `sys.maxsize`", "Use smaller constants.")
+    return number(term)
 
 
 def any_integer(low: object = None, high: object = None) -> Any:
@@ -331,7 +326,7 @@ class Choice(StandIn):
         return self._equals_constant(other) if is_constant else None
 
     def _equals_constant(self, value: object) -> Sym:
-        require_plain_operators(value)
+        require_plain_operators(value, EQUALITY)
         is_it = FALSE
         if self.one_of.may_be_text and isinstance(value, str):
             text = str.__str__(value)

@@ -20,10 +20,8 @@ from model_check.proof.symbolic.descriptions import (
 from model_check.proof.symbolic.domains import CONTAINERS, LARGEST_COUNT, Domain, domain_of_kind
 from model_check.proof.symbolic.execution import RUN, Refused
 from model_check.proof.symbolic.opaques import domain_of, opaque
+from model_check.proof.symbolic.own_operators import guard
 
-ARITHMETIC = ("add", "sub", "mul", "truediv", "floordiv", "mod", "pow")
-BITWISE = ("and", "or", "xor", "lshift", "rshift")
-ORDERINGS = ("lt", "le", "gt", "ge")
 MUTATING_METHODS = frozenset(
     """add append appendleft clear difference_update discard extend extendleft insert
     intersection_update move_to_end pop popitem popleft remove reverse rotate setdefault sort
@@ -38,6 +36,10 @@ class StandIn:
     """A value that depends on unknowns."""
 
     __slots__ = ()
+
+    def __init_subclass__(cls) -> None:
+        for name in [*vars(cls)]:
+            guard(cls, name)
 
     def description(self) -> Description:
         """The description of a stand-in that has no parts."""
@@ -73,6 +75,7 @@ def define(kind: type, names: tuple[str, ...], method: Callable[[str], Callable[
     """Give a class the operators with these names, each made by ``method`` from its name."""
     for name in names:
         setattr(kind, f"__{name}__", method(name))
+        guard(kind, f"__{name}__")
 
 
 def remembered[T](question: tuple[Any, ...], compute: Callable[[], T]) -> T:
@@ -184,6 +187,7 @@ class Store(StandIn):
     classes: ClassVar[dict[str, Any]] = {}
 
     def __init_subclass__(cls, made_as: str = "") -> None:
+        super().__init_subclass__()
         Store.classes[made_as] = cls
 
 

@@ -14,14 +14,9 @@ from model_check.proof.symbolic.errors import deliberate, real_call
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.lists import SymbolicList
 from model_check.proof.symbolic.orders import require_order
+from model_check.proof.symbolic.own_operators import ORDERINGS
 from model_check.proof.symbolic.scalars import Choice, Number, decided, number
-from model_check.proof.symbolic.stand_ins import (
-    MUTATING_METHODS,
-    ORDERINGS,
-    StandIn,
-    SubsetStore,
-    define,
-)
+from model_check.proof.symbolic.stand_ins import MUTATING_METHODS, StandIn, SubsetStore, define
 
 _SETS = (set, frozenset)
 _SET_OPERATORS: dict[str, Callable[[Any, Any], Any]] = {

@@ -172,13 +172,15 @@ def _made(make: Callable[..., Any], sample: Iterable[Any]) -> Any:
         return error
 
 
-def _with_placeholders(make: Callable[..., Any], values: tuple[Any, ...]) -> Unknown:
+def _with_placeholders(make: Callable[..., Any], values: tuple[Any, ...], template: str) -> Unknown:
     """Any text, unless the format is wrong, as ``"%d"`` is for a string or for None."""
-    own = (it if type(it) is not Choice and _is_few(it) else Placeholder(it) for it in values)
+    own = [it if type(it) is not Choice and _is_few(it) else Placeholder(it) for it in values]
     text = _made(make, own)
     if isinstance(text, Exception):
         raise deliberate(text)
-    return Unknown.of(replace(ANY_TEXT, is_ascii=text.isascii()))
+    # The sample may lack what other values get, such as the character that fills a field.
+    sources = text, template, *(str(it) for it in own if isinstance(it, str | Placeholder))
+    return Unknown.of(replace(ANY_TEXT, is_ascii=all(each.isascii() for each in sources)))
 
 
 def _require_strings(items: list[Any]) -> None:
@@ -209,11 +211,11 @@ def joined(separator: str, parts: Any, /) -> Any:
     return Unknown.of(replace(ANY_TEXT, is_ascii=is_ascii))
 
 
-def text_from(make: Callable[..., Any], *values: Any) -> Any:
+def text_from(make: Callable[..., Any], *values: Any, template: str = "") -> Any:
     """The text that a function of the standard library makes of some values."""
     if not all(map(_is_few, values)):
         _show_digits(*values)
-        return _with_placeholders(make, values)
+        return _with_placeholders(make, values, template)
 
     def real() -> Any:
         text = _made(make, [each.decided() if type(each) is Choice else each for each in values])
@@ -304,7 +306,7 @@ def by_template(template: str, /, *values: Any, **named: Any) -> Any:
         positional, others = own[: len(values)], own[len(values) :]
         return template.format(*positional, **dict(zip(named, others, strict=True)))
 
-    return text_from(make, *values, *named.values())
+    return text_from(make, *values, *named.values(), template=template)
 
 
 def modulo(left: Any, right: Any) -> Any:

@@ -35,15 +35,9 @@ from model_check.proof.symbolic.operands import (
     usual_results,
     with_term,
 )
+from model_check.proof.symbolic.own_operators import ARITHMETIC, BITWISE
 from model_check.proof.symbolic.scalars import Number
-from model_check.proof.symbolic.stand_ins import (
-    ARITHMETIC,
-    BITWISE,
-    SMALL_COUNTS,
-    Unknown,
-    define,
-    remembered,
-)
+from model_check.proof.symbolic.stand_ins import SMALL_COUNTS, Unknown, define, remembered
 from model_check.proof.symbolic.unknown_times import of_times
 
 _MOST_REPEATS = 10**6

@@ -25,8 +25,9 @@ from model_check.proof.symbolic.operands import (
     usual_results,
     with_term,
 )
+from model_check.proof.symbolic.own_operators import ORDERINGS
 from model_check.proof.symbolic.scalars import Number
-from model_check.proof.symbolic.stand_ins import ORDERINGS, Unknown, define, remembered
+from model_check.proof.symbolic.stand_ins import Unknown, define, remembered
 
 _MIRRORED = {"lt": "gt", "le": "ge", "gt": "lt", "ge": "le", "eq": "eq", "ne": "ne"}
 _RELATIONS: tuple[tuple[float, float], ...] = ((0, 1), (0, 0), (1, 0), (math.nan, 0))

@@ -20,15 +20,9 @@ from model_check.proof.symbolic.lengths import has_part, is_filled, length_of, n
 from model_check.proof.symbolic.lists import sequence
 from model_check.proof.symbolic.opaques import domain_of, opaque, opaque_of
 from model_check.proof.symbolic.operands import domain, identity, is_scalar, operand, refuse
+from model_check.proof.symbolic.own_operators import ORDERINGS
 from model_check.proof.symbolic.scalars import Number, index_term
-from model_check.proof.symbolic.stand_ins import (
-    ORDERINGS,
-    StandIn,
-    Unknown,
-    UnknownStore,
-    define,
-    remembered,
-)
+from model_check.proof.symbolic.stand_ins import StandIn, Unknown, UnknownStore, define, remembered
 from model_check.proof.symbolic.unknown_comparisons import require_plain_data
 from model_check.proof.symbolic.unknown_methods import list_of
 

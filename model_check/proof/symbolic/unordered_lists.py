@@ -16,7 +16,8 @@ from model_check.proof.symbolic.orders import (
     members_in_any_order,
     refuse_order,
 )
-from model_check.proof.symbolic.stand_ins import ORDERINGS, ListStore, StandIn, define
+from model_check.proof.symbolic.own_operators import ORDERINGS
+from model_check.proof.symbolic.stand_ins import ListStore, StandIn, define
 
 _WHOLE = slice(None)
 

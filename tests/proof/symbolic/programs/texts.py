@@ -151,3 +151,7 @@ def size_of_stored_data(a: int) -> object:
 
 def bytes_of_a_text(a: int, text: str) -> object:
     return json.loads(bytes(json.dumps(a), "utf-8")), bytes(text, encoding="utf-8").decode()
+
+
+def filled_beyond_ascii(text: str) -> object:
+    return f"{text!a:\xb7<3}" == "''\xb7", "{!a:\xb7<3}".format(text) == "''\xb7"  # noqa: UP032

@@ -1,0 +1,22 @@
+"""The numbers that may be too large for a length or a position."""
+
+import pytest
+
+from model_check.proof.symbolic.formulas import unknown
+from model_check.proof.symbolic.growth import fits_machine_word, is_scaled_up
+
+COUNT = unknown("count")()
+
+
+@pytest.mark.parametrize(
+    ("term", "fits", "is_scaled"),
+    [
+        (COUNT + 1, True, False),
+        (COUNT * 1000, True, False),
+        (COUNT + 2**50, True, True),
+        (COUNT * 1024, False, True),
+        (COUNT - 2**63, False, True),
+    ],
+)
+def test_large_factors_and_constants_are_found(term, fits, is_scaled):
+    assert (fits_machine_word(term), is_scaled_up(term)) == (fits, is_scaled)
