@@ -25,7 +25,7 @@ _STAND_INS = (
     *(Generated, SymbolicList, SymbolicRange, SymbolicSubset),
     *(UnknownContainer, UnorderedList, View),
 )
-_TOOL = 3
+_TOOL = 0
 _used: set[str] = set()
 
 
