@@ -41,8 +41,8 @@ MOST_RESTARTS = 5
 class Obstructed(Exception):
     """The survey has found code that the proof must refuse."""
 
-    def __init__(self, refusals: Sequence[Refused]) -> None:
-        super().__init__(refusals)
+    def __init__(self, *refusals: Refused) -> None:
+        super().__init__(*refusals)
         self.refusals = refusals
 
 
@@ -63,7 +63,7 @@ def surveyed(subject: Subject, starts: Mapping[int, list[Path]]) -> Induction:
         refused = refused or _refusals_of_restart(subject, runs)
         if not refused:
             return induction
-    raise Obstructed([*refused, *_refused_calls(subject), *runs.perhaps_refused])
+    raise Obstructed(*refused, *_refused_calls(subject), *runs.perhaps_refused)
 
 
 def _refusals_of_runs(subject: Subject, runs: SampledRuns) -> list[Refused]:

@@ -34,7 +34,6 @@ from model_check.proof.symbolic.iteration import (
 )
 from model_check.proof.symbolic.lists import SymbolicList, sequence
 from model_check.proof.symbolic.objects import (
-    Model,
     assembled,
     blank,
     contents,
@@ -100,7 +99,7 @@ def _rounding(function: Callable[..., Any], value: Any, *digits: Any) -> Any:
 
 def _is_instance(value: Any, kinds: Any, /) -> bool:
     kinds = decided(kinds)
-    if is_stand_in(value) and any(map(_looks_at_instances, _classes_in(kinds))):
+    if _is_imitation(value) and any(map(_looks_at_instances, _classes_in(kinds))):
         value.refuse()
     if type(value) is Choice:
         is_text = isinstance("", kinds)
@@ -111,7 +110,7 @@ def _is_instance(value: Any, kinds: Any, /) -> bool:
     if type(value) is Generated:
         answers = {isinstance(each, kinds) for each in _ITERATORS}
         return answers.pop() if len(answers) == 1 else _refuse_class_of_iterator()
-    if is_stand_in(value) or issubclass(type(value), Model):
+    if _is_imitation(value):
         return issubclass(value.__class__, kinds)
     return real_call(isinstance, value, kinds)
 

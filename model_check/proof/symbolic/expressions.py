@@ -256,7 +256,16 @@ class ExpressionRewriter:
         return mapped(node, self.visit)
 
     def _joinedstr(self, node: ast.JoinedStr) -> ast.expr:
-        return hook("formatted", *map(self.visit, node.values))
+        parts = []
+        for place, value in enumerate(node.values):
+            part = self.visit(value)
+            later = (each for rest in node.values[place + 1 :] for each in ast.walk(rest))
+            # Python shows a field before it evaluates the next, whose call may change the value.
+            if isinstance(value, ast.FormattedValue) and ast.Call in map(type, later):
+                plainly = ast.Constant(""), ast.Constant("")
+                part = ast.Tuple([hook("formatted", part), *plainly], ast.Load())
+            parts.append(part)
+        return hook("formatted", *parts)
 
     def _formattedvalue(self, node: ast.FormattedValue) -> ast.expr:
         conversion = ast.Constant("" if node.conversion < 0 else chr(node.conversion))
@@ -284,11 +293,13 @@ class ExpressionRewriter:
     def _set(self, node: ast.Set) -> ast.expr:
         if not any(isinstance(each, ast.Starred) for each in node.elts):
             return mapped(node, self.visit)
-        parts = (
-            it.value if isinstance(it, ast.Starred) else ast.Tuple([it], ast.Load())
+        parts = (  # a later part may change the container of an earlier one
+            hook("new_set", self.visit(it.value))
+            if isinstance(it, ast.Starred)
+            else self.visit(ast.Tuple([it], ast.Load()))
             for it in node.elts
         )
-        return hook("new_set", *map(self.visit, parts))
+        return hook("new_set", *parts)
 
     def _listcomp(self, node: _Comprehension) -> ast.expr:
         """``(x for x in xs if c)`` becomes a function that passes each x to the body of a loop."""
@@ -322,4 +333,9 @@ class ExpressionRewriter:
         inner = set(ast.walk(node))
         names = {each.target.id for each in inner if isinstance(each, ast.NamedExpr)}
         outer = (each for each in ast.walk(self._function) if each not in inner) if names else ()
-        return any(getattr(each, "id", getattr(each, "arg", None)) in names for each in outer)
+        return any(
+            not names.isdisjoint(each.names)
+            if isinstance(each, ast.Nonlocal | ast.Global)
+            else getattr(each, "id", getattr(each, "arg", None)) in names
+            for each in outer
+        )

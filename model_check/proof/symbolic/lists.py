@@ -18,7 +18,7 @@ from model_check.proof.symbolic.formulas import POSITION, at, within
 from model_check.proof.symbolic.heap import as_rows, copy_described, element_of, items_of
 from model_check.proof.symbolic.own_operators import ORDERINGS
 from model_check.proof.symbolic.sameness import equality
-from model_check.proof.symbolic.scalars import index_term, machine_integer, number
+from model_check.proof.symbolic.scalars import Choice, index_term, machine_integer, number
 from model_check.proof.symbolic.stand_ins import ListStore, StandIn, define
 
 
@@ -121,6 +121,7 @@ class SymbolicList(ListStore, made_as="list"):
         return position
 
     def _bound(self, value: object, otherwise: Sym) -> Sym:
+        value = value.decided() if type(value) is Choice else value
         if value is None:
             return otherwise
         index = index_term(value)
@@ -134,7 +135,7 @@ class SymbolicList(ListStore, made_as="list"):
         start = self._bound(key.start, ZERO)
         if key.stop is None:
             return start, self.length
-        return start, greater(self._bound(key.stop, ZERO), start)
+        return start, greater(self._bound(key.stop, self.length), start)
 
     def _sliced(self, key: slice) -> list[Any]:
         if self.is_known and not _has_unknown(key):

@@ -5,6 +5,7 @@ others. A sample decides only what depends on classes alone, such as a `TypeErro
 a path for each answer, and then keeps its answer on that path.
 """
 
+import math
 import numbers
 from collections.abc import Callable, Hashable, Iterable, Sequence
 from datetime import date, timedelta
@@ -147,6 +148,8 @@ def may_raise(error: Exception, *operands: Any) -> None:
 
 def result_of(name: str, operands: tuple[Any, ...], values: Domain) -> Unknown:
     """Any value of a domain; the same one whenever a path repeats the operation."""
+    if float in values.kinds and math.isinf(values.bound):
+        return Unknown.of(values)  # in a tuple, a NaN equals only the very same object
     return remembered((name, identity(operands)), partial(Unknown.of, values))
 
 

@@ -162,6 +162,8 @@ def _may_be_one(first: Any, second: Any) -> bool:
     is_frozen = id(first) in RUN.frozen or id(second) in RUN.frozen
     if UnknownContainer in (type(first), type(second)):
         return (is_frozen or first.__class__ in (tuple, frozenset)) and RUN.guess()
+    if first.__class__ in (frozenset, range) and {type(first), type(second)} != {first.__class__}:
+        RUN.refuse(f"`is` on a {first.__class__.__name__}", "Compare with `==`.")
     if type(first) is MethodType and first == second:
         RUN.refuse("`is` on two methods", "Compare them with `==`.")
     is_function = type(first) in (FunctionType, MethodType, partial)
@@ -381,7 +383,10 @@ def in_place(name: str, target: Any, value: Any) -> Any:
         writable(target)
     if name == "imod" and type(target) is str:
         return RUN.models.remainder(target, value)
-    return real_call(getattr(operator, name), target, value)
+    result = real_call(getattr(operator, name), target, value)
+    if type(target) in CONTAINERS and result is not target:  # an alias would miss the change
+        RUN.refuse("this augmented assignment", "Call a method, such as `update` or `extend`.")
+    return result
 
 
 def _is_of_library(method: object) -> bool:

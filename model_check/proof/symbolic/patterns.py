@@ -8,7 +8,12 @@ from typing import Any
 
 from model_check.proof.symbolic.errors import deliberate
 from model_check.proof.symbolic.execution import RUN
-from model_check.proof.symbolic.iteration import Generated, as_generated, require_restorable
+from model_check.proof.symbolic.iteration import (
+    Generated,
+    SymbolicRange,
+    as_generated,
+    require_restorable,
+)
 from model_check.proof.symbolic.lists import SymbolicList, sequence
 from model_check.proof.symbolic.operations import identical, spliced
 from model_check.proof.symbolic.orders import require_order
@@ -17,6 +22,8 @@ from model_check.proof.symbolic.stand_ins import Unknown, define
 from model_check.proof.symbolic.subsets import SymbolicSubset
 from model_check.proof.symbolic.unknown_containers import UnknownContainer
 from model_check.proof.symbolic.unordered_lists import UnorderedList
+
+_UNMATCHED = UnknownContainer, UnorderedList, SymbolicRange
 
 
 def unpacked(value: Any, count: int, star: int | None) -> Any:
@@ -121,7 +128,7 @@ class Followed(int, metaclass=_Testing):
         """Refuse a value whose structure is not known."""
         is_container = type(value) is SymbolicSubset and value.kind in (list, dict)
         is_vague = type(value) is Unknown and value.kind is None
-        if is_container or is_vague or type(value) in (UnknownContainer, UnorderedList):
+        if is_container or is_vague or type(value) in _UNMATCHED:
             value.refuse()
         return True
 

@@ -333,6 +333,8 @@ class _FunctionRewriter:
 
     def _for(self, node: ast.For | ast.While, context: _Context) -> list[ast.stmt]:
         live = context.later | read_in_iteration(node) | read_first(node.orelse, set())
+        if isinstance(node, ast.For):  # a generator there runs between the iterations
+            live |= read(node.iter)
         if not self._emits and any(isinstance(each, _YIELDS) for each in in_scope([node])):
             return self._native_loop(node, replace(context, later=live))
         name = f"__body{next(self._numbers)}__"

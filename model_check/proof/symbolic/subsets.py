@@ -194,8 +194,8 @@ class SymbolicSubset(SubsetStore, made_as="subset"):
         else:
             operand = other.decided() if type(other) is SymbolicSubset else other
             own = self.decided()
-            result = real_call(getattr(operator, f"__i{name}__"), own, operand)
-            return self if result is own else result
+            if real_call(getattr(operator, f"__i{name}__"), own, operand) is not own:
+                self.refuse()  # an alias would miss the change
         return self
 
     __hash__ = StandIn.__hash__

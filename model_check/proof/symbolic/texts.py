@@ -41,6 +41,7 @@ from model_check.proof.symbolic.stand_ins import (
 from model_check.proof.symbolic.unordered_lists import in_one_order
 
 _SHOWING = ("__format__", "__str__", "__repr__")
+_VIEWS = type({}.keys()), type({}.values()), type({}.items())
 _AGAIN = object()
 
 
@@ -67,7 +68,9 @@ def _shown_within(value: Any, seen: dict[int, object]) -> Iterator[Any]:
     is_leaf = issubclass(type(value), StandIn) and not issubclass(type(value), Store)
     is_shown = not is_leaf and not _is_of_object(value, "__repr__") and not callable(value)
     found = contents(value) if is_shown and not _own_method(value) else None
-    for part in found.values if found else ():
+    parts = [*value] if type(value) in _VIEWS else [*found.values] if found else []
+    parts += found.keys if found and isinstance(value, dict | set | frozenset) else ()
+    for part in parts:
         yield from _shown_within(part, seen | {id(value): value})
 
 

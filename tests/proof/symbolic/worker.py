@@ -13,7 +13,7 @@ from model_check.proof.symbolic.shared_state import SharedState
 from tests.proof.symbolic import differential, exercised, programs, properties
 
 # These files are rewritten too, but a refusal must name a line of the function.
-RUN.own_files.update({__file__, differential.__file__})
+RUN.own_files.update({__file__, differential.__file__, exercised.__file__, properties.__file__})
 
 
 def _function(module: str, name: str) -> Callable[..., object]:

@@ -13,6 +13,7 @@ fails for each model that none of them uses.
 import sys
 
 FOLLOWED = ("scalars", "lists", "loops", "objects", "texts", "subsets", "orders", "guarded")
+FOLLOWED += ("evaluation_order",)
 REFUSED = ("refused", "hidden_state", "refused_values", "refused_imitations")
 DRAWN = ("of_sequences", "of_mappings", "of_iterators", "of_functions", "of_objects")
 DRAWN += ("of_environment",)

@@ -444,3 +444,42 @@ def private_attribute_of_a_lock() -> object:
 
 def change_of_a_private_attribute() -> None:
     threading.Event()._flag = True  # type: ignore[attr-defined]  # refused
+
+
+def walrus_on_a_nonlocal(a):
+    found = 0
+
+    def search():
+        nonlocal found
+        return any((found := each) >= 0 for each in [a])  # refused
+
+    return search(), found
+
+
+def pattern_on_a_range(a):
+    match range(a, a + 1):
+        case [_]:  # refused
+            return 1
+
+
+def union_in_place_that_makes_a_new_set(a):
+    seen = {1}
+    seen |= set([a])  # noqa: C405  # refused
+
+
+def identity_of_frozensets(votes):
+    own = frozenset(votes)
+    return frozenset(own) is own  # refused
+
+
+class _Ratio:
+    def __init__(self, divisor):
+        self.divisor = divisor
+
+    def __repr__(self):
+        return f"Ratio({10 // self.divisor})"  # refused
+
+
+def raising_repr_within_a_view(a):
+    ratios = {1: _Ratio(a)}
+    return f"of {ratios.values()}"
