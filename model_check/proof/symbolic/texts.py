@@ -70,6 +70,7 @@ def _shown_within(value: Any, seen: dict[int, object]) -> Iterator[Any]:
     found = contents(value) if is_shown and not _own_method(value) else None
     parts = [*value] if type(value) in _VIEWS else [*found.values] if found else []
     parts += found.keys if found and isinstance(value, dict | set | frozenset) else ()
+    parts += value.args if issubclass(type(value), BaseException) else ()
     for part in parts:
         yield from _shown_within(part, seen | {id(value): value})
 

@@ -483,3 +483,7 @@ class _Ratio:
 def raising_repr_within_a_view(a):
     ratios = {1: _Ratio(a)}
     return f"of {ratios.values()}"
+
+
+def raising_repr_within_an_exception(a):
+    return f"after {ValueError(_Ratio(a))!r}"
