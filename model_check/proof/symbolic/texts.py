@@ -41,7 +41,7 @@ from model_check.proof.symbolic.stand_ins import (
 from model_check.proof.symbolic.unordered_lists import in_one_order
 
 _SHOWING = ("__format__", "__str__", "__repr__")
-_VIEWS = type({}.keys()), type({}.values()), type({}.items())
+_VIEWS: tuple[type, ...] = type({}.keys()), type({}.values()), type({}.items())
 _AGAIN = object()
 
 
