@@ -1,4 +1,4 @@
-"""What a crash does to a server whose code is a step function.
+"""The effect of a crash on a server whose code is a step function.
 
 The step function then gets `Restart`, with a state whose field ``persistent`` is what the disk
 holds. The rest of that state is one of two things, and code must be safe with both:

@@ -27,7 +27,7 @@ GENERAL_ASSUMPTIONS = (
     "The program around your Raft acts as the adapter does: it runs one event at a time, and its "
     "disk holds an event's writes, all or none, before the event's messages leave.",
 )
-"""What every proof assumes of the world outside the code that it has read."""
+"""The assumptions of every proof about the world outside the code that it has read."""
 MOST_REFUSALS = 3
 """The refusals that the default output shows in full. Each has another remedy."""
 MOST_OTHERS = 10

@@ -91,7 +91,7 @@ assert {*chain(*OF_SEARCH.values())} <= _REMEDIES.keys(), "a proof needs all tha
 
 @dataclass(frozen=True, kw_only=True)
 class SizeControls:
-    """What the runs of one size of cluster have shown."""
+    """The evidence from the runs of one size of cluster."""
 
     servers: int
     reached: tuple[str, ...] = ()

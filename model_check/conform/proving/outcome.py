@@ -92,7 +92,7 @@ class ProofOutcome:
 
     @property
     def unshown(self) -> list[str]:
-        """What the adapter does not show, so that the proof claims nothing about it."""
+        """The parts that the adapter does not show, so that the proof claims nothing about them."""
         return [*dict.fromkeys(text for proof in self.proofs for text in proof.unshown)]
 
     @property

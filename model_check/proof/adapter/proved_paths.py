@@ -115,7 +115,7 @@ class ProvedPaths:
         return Refused(what, _REMEDY, self.suspect(path.places) if path else None)
 
     def suspect(self, places: Iterable[Place]) -> Place | None:
-        """Of some statements, the likeliest cause of a difference: one that no agreeing step has
+        """The statement that most likely causes a difference: one that no agreeing step has
         run, and that few paths have."""
         paths = [each.path for each in self.induction.transitions]
 

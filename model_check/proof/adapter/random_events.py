@@ -31,7 +31,7 @@ class RandomEvents[MessageT]:
         self._commands = count(1)
         self._cut_off: int | None = None
         self._calm = 0
-        """For so many steps, messages are delivered before anything else happens."""
+        """The number of steps in which messages are delivered before anything else happens."""
 
     def note(
         self, node: int, state: Mapping[str, Any], sent: Iterable[tuple[int, MessageT]] = ()

@@ -95,7 +95,7 @@ class SizeProof:
     assumptions: tuple[str, ...] = ()
     """What the proof trusts about this adapter, each as a sentence."""
     unshown: tuple[str, ...] = ()
-    """What the adapter does not show, so that nothing is claimed about it."""
+    """The parts that the adapter does not show, so that nothing is claimed about them."""
     inputs: tuple[str, ...] = ()
     """The settings, environment variables and files for whose present values the proof holds."""
     suspects: tuple[CodeLine, ...] = ()
@@ -111,7 +111,7 @@ class SizeProof:
     """The number of paths that were not shown to be impossible."""
     goals: int = 0
     replayed: int = 0
-    """Of those, how many have ended alike in plain Python. A proof needs all."""
+    """The number of paths that have ended alike in plain Python. A proof needs all."""
     real_steps: int = 0
     """The number of steps of real runs that were found on a proved path."""
     highest_term: int = 0

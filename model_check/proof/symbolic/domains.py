@@ -1,4 +1,4 @@
-"""What is known of values whose content is not followed: their classes, and their magnitude.
+"""The classes and the magnitude of values whose content is not followed.
 
 That is enough to tell which operations on them can raise an exception.
 """

@@ -142,7 +142,7 @@ class Example:
 
 
 def within_limit(numbers: range) -> range:
-    """The numbers, if an example may have so many.
+    """The numbers, if there are at most `LONGEST_RANGE`.
 
     Raises:
         TooLarge: otherwise.
