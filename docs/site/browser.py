@@ -12,7 +12,7 @@ from model_check.explorer.server import STATIC
 TOOLS = ".site"
 """The directory that ``docs/install-tools`` fills."""
 _OURS = ("raft_ref", "spec", "model_check")
-_PURE = ("click", "jinja2", "markupsafe", "networkx", "pygments", "rich", "xopen")
+_PURE = ("click", "jinja2", "markupsafe", "networkx", "pygments", "rich")
 """Libraries that work without compiled parts. They are copied from this installation."""
 _PYODIDE = ("pyodide.mjs", "pyodide.asm.*", "pyodide-lock.json", "python_stdlib.zip")
 _LOADING = "Loading Python into this browser. That takes some seconds, and needs JavaScript."

@@ -197,6 +197,8 @@ def _describe_model(judged: JudgedHistory) -> str:
     name = judged.model.name
     initial = judged.model.initial
     keys = ", one for each independent key" if judged.history.is_independent else ""
+    if initial is None and (workload := judged.history.workload):
+        return f"{name}{keys}; at first no value, as in Maelstrom's {workload.name}"
     if initial is not None:
         return f"{name}{keys}; at first {shortened(repr(initial))}"
     return f"{name}{keys}" if name == "mutex" else f"{name}{keys}; at first no value"

@@ -6,12 +6,16 @@ All functions raise `InputError` if the file has another format or exceeds a lim
 it cannot be read.
 """
 
+import re
 from pathlib import Path
 
 from model_check.inputs.sources import InputFile
 from model_check.inputs.syntax import NotJson, parse_at
 from raft_ref.support.errors import TOO_DEEP, InputError, file_name, too_large
 from raft_ref.support.limits import MAX_DOCUMENT, is_too_deep
+from raft_ref.support.utf8 import has_stray_bytes, require_utf8
+
+_COMMENT = re.compile(rb"^[ \t]*#.*", re.MULTILINE)
 
 
 def read_document(path: Path, most: int = MAX_DOCUMENT) -> bytes:
@@ -21,7 +25,12 @@ def read_document(path: Path, most: int = MAX_DOCUMENT) -> bytes:
         text += chunk
         if len(text) > most:
             raise too_large(path, most)
-    return bytes(text)
+    data = bytes(text)
+    if not has_stray_bytes(data):
+        return data
+    # An editor may have saved a comment of a schedule in another encoding.
+    data = _COMMENT.sub(lambda it: it[0].decode(errors="replace").replace("\0", "").encode(), data)
+    return require_utf8(data, file_name(path)).encode()
 
 
 def read_json(path: Path, most: int = MAX_DOCUMENT) -> bytes:

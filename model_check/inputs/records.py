@@ -8,8 +8,8 @@ A record must be whole within one line. `records` passes each line, from its fir
 format's strict decoder. Only if that fails is the line searched: a record may stand among other
 text or objects, or in a field of a logger's object, or in a quoted string.
 
-A line without a record is skipped and counted, unless it looks like a damaged one. That is an
-error, since a verdict that ignores the line could be wrong.
+A line without a record is skipped and counted, unless it `may_be_record`. That is an error, since a
+verdict that ignores the line could be wrong.
 """
 
 import json
@@ -19,10 +19,12 @@ from dataclasses import dataclass
 from typing import Any, NamedTuple
 
 from model_check.inputs.loggers import binary_journal_message, is_logger_field, without_colours
+from model_check.inputs.signs import RecordSigns, may_be_record
 from model_check.inputs.sources import InputFile
 from model_check.inputs.syntax import PARSER, NotJson, parse_at
 from raft_ref.support.errors import TOO_DEEP
 from raft_ref.support.limits import MAX_NESTING, is_too_deep
+from raft_ref.support.utf8 import STRAY, decoded, has_stray_bytes, stray_byte_error
 
 _MAKE_WHOLE = (
     "complete it, or remove it. Join indented JSON with jq -c . (an array with jq -c '.[]'), and "
@@ -34,6 +36,8 @@ FRAGMENT = "the line has only a part of an object", _MAKE_WHOLE
 _BRACE = ord("{")
 _OPENING = re.compile(r'\{\s*(?:\\*"|$)')
 """Where an object may begin. Other braces are those of a logger's prefix."""
+_PRINTED = re.compile(r"""["']\s*:.*\}""")
+"""The end of an object whose names are quoted."""
 _KEY = re.compile(r'"(\w+)\\*"\s*:')
 _STRING_VALUE = re.compile(r'(?<=:)\s*"(?:[^"\\]++|\\.)*+"')
 _PUNCTUATION = " \t[],\x1a\x1e"
@@ -49,14 +53,12 @@ class RecordFormat[T]:
     """Decodes a clean record, and raises `ValueError` for anything else."""
     is_record: Callable[[dict[str, Any]], bool]
     """Whether an object is meant as a record, valid or not."""
-    hint: re.Pattern[str]
-    """Is found in text that is meant as a record. If it has none, that is an error."""
+    signs: RecordSigns
+    """Are found in text that is meant as a record. If it has none, that is an error."""
     nesting: int = MAX_NESTING
     """The limit on the nesting of a clean record."""
     parser: json.JSONDecoder = PARSER
     """Parses the records that are not clean."""
-    keys: frozenset[str] = frozenset()
-    """Names of fields by which a record is known that has lost its beginning or its end."""
 
 
 class Loose(NamedTuple):
@@ -105,7 +107,9 @@ def records[T](
         except ValueError, RecursionError:
             pass
         else:
-            if len(line) <= shallow or not is_too_deep(line, form.nesting):
+            # The decoder does not look at the text of a field that it skips, or keeps as it is.
+            is_text = not (source.has_stray_bytes and has_stray_bytes(line))
+            if is_text and (len(line) <= shallow or not is_too_deep(line, form.nesting)):
                 yield number, record
                 continue
         for value in _search_line(source, number, line, form, skipped):
@@ -122,30 +126,59 @@ def _search_line(
     source: InputFile, number: int, line: bytes, form: RecordFormat[Any], skipped: Skipped
 ) -> Iterator[dict[str, Any]]:
     """The records in a line that the strict decoder has refused."""
-    text = without_colours(line).decode()
+    text = decoded(without_colours(line))
+    has_stray = source.has_stray_bytes and STRAY.search(text)
     may_be_cut = source.is_open_ended and number == source.count
     has_record = False
     try:
         for value in _records_in_text(text, form, may_be_cut=may_be_cut):
+            if has_stray and any(map(STRAY.search, _texts_in(value))):
+                raise stray_byte_error(text, source.name, number)
             has_record = True
             yield value
     except NotJson as error:
         if error.is_cut and may_be_cut:
             skipped.cut = number, line
             return
+        if has_stray:
+            raise stray_byte_error(text, source.name, number) from None
         remedy = _MAKE_WHOLE if error.is_cut else error.remedy
         _, shown, column = error.place
         raise source.error(error.cause, remedy, number, shown, column) from None
     except RecursionError:
         raise source.error(*TOO_DEEP, number, line) from None
-    if has_record or not text.strip(_PUNCTUATION):
-        return
+    if not has_record and text.strip(_PUNCTUATION):
+        require_no_record(source, number, line, text, form.signs)
+        _skip(number, line, text, form.signs, skipped)
+
+
+def require_no_record(
+    source: InputFile, number: int, line: bytes, text: str, signs: RecordSigns
+) -> None:
+    """Refuse to skip a line, which has this ``text``, if it `may_be_record`."""
+    if may_be_record(STRAY.sub("", text), signs, is_whole=True):
+        source.require_utf8(line, number)
+        cause = "it has the fields of a record, but cannot be read as one"
+        remedy = "correct the names of its fields, and write it as the other records are"
+        raise source.error(cause, remedy, number, line)
+
+
+def _skip(number: int, line: bytes, text: str, signs: RecordSigns, skipped: Skipped) -> None:
     skipped.count += 1
     skipped.first = skipped.first or (number, line)
-    if skipped.strange is None and _is_strange(text):
+    if skipped.strange is None and _is_strange(text, signs):
         skipped.strange = number, line
-    if skipped.fragment is None and _is_fragment(text, form.keys):
+    if skipped.fragment is None and _is_fragment(text, signs):
         skipped.fragment = number, line
+
+
+def _texts_in(value: object) -> Iterator[str]:
+    """The names and the strings in a JSON value."""
+    if isinstance(value, str):
+        yield value
+    elif isinstance(value, dict | list):
+        for each in (*value, *value.values()) if isinstance(value, dict) else value:
+            yield from _texts_in(each)
 
 
 def _records_in_text(
@@ -159,30 +192,32 @@ def _records_in_text(
     """
     end = 0  # of the last JSON value
     has_record = False
-    has_hint_before = False
+    before = ""  # the text in front of the JSON values
     while opening := _OPENING.search(text, end):
         start = opening.start()
         if opening[0].endswith('\\"'):  # within a string, as in msg="{\"event\": ...}"
             start = _opening_quote(text, end, start)
-        has_hint_before |= bool(form.hint.search(text, end, start))
+        before += text[end:start]
         try:
             value, end = parse_at(text, start, form.parser)
         except NotJson as error:
             begins_line = opening[0].endswith('"') and not text[:start].strip(_PUNCTUATION)
             is_meant = (begins_line and not quotings) or (error.is_cut and may_be_cut)
-            if is_meant or form.hint.search(text, start):
+            is_csv = text.startswith('{""', start)
+            if is_meant or (not is_csv and may_be_record(text[start:], form.signs)):
                 raise
             break
         for record in _records_in_value(value, form, quotings):
             has_record = True
             yield record
-    has_hint_after = form.hint.search(text, end)
-    if not has_record and '{""' in text and form.hint.search(text.replace('""', '"')):
+    after = text[end:]
+    if not has_record and '{""' in text and may_be_record(text, form.signs):
         raise NotJson("its quotes are doubled, as in CSV", "export it as text or JSON", text)
-    if has_hint_after and (not has_record or "{" in text[end:]):
+    # Beside a record, a logger may repeat some of its fields as context.
+    if (not has_record or "{" in after) and may_be_record(after, form.signs):
         raise _why_no_record(text, end)
-    if has_hint_before and not has_record:
-        raise _why_no_record(text, len(text))
+    if (not has_record or _PRINTED.search(before)) and may_be_record(before, form.signs):
+        raise _why_no_record(before, 0)
 
 
 def _records_in_value(
@@ -205,10 +240,11 @@ def _records_in_string(text: str, form: RecordFormat[Any], quotings: int) -> lis
     try:
         found = list(_records_in_text(text, form, quotings))
     except NotJson as error:
-        if error.is_cut:  # but the string is whole, so its writer was not killed here
+        # The string is whole, so its writer was not killed here.
+        if error.is_cut or _is_fragment(text, form.signs):
             raise NotJson(*FRAGMENT, text) from None
         raise
-    if not found and _is_fragment(text, form.keys):
+    if not found and _is_fragment(text, form.signs):
         raise NotJson(*FRAGMENT, text)
     return found
 
@@ -226,16 +262,18 @@ def _why_no_record(text: str, start: int) -> NotJson:
     return NotJson(cause, f"{remedy} (an array with jq -c '.[]')", text)
 
 
-def _is_strange(text: str) -> bool:
+def _is_strange(text: str, signs: RecordSigns) -> bool:
     try:
         value = json.loads(text.strip(_PUNCTUATION))
     except ValueError, RecursionError:
         return False
-    return isinstance(value, dict) and not any(map(is_logger_field, value))
+    # Some names, such as "v", are both a logger's and the format's.
+    is_shared = isinstance(value, dict) and len(value) > 1 and signs.fields.issuperset(value)
+    return is_shared or (isinstance(value, dict) and not any(map(is_logger_field, value)))
 
 
-def _is_fragment(text: str, keys: frozenset[str]) -> bool:
-    if keys.isdisjoint(_KEY.findall(text)):
+def _is_fragment(text: str, signs: RecordSigns) -> bool:
+    if signs.fields.isdisjoint(_KEY.findall(text)):
         return False
     outside = _STRING_VALUE.sub("", text)
     return outside.count("{") != outside.count("}") and text.count("{") != text.count("}")

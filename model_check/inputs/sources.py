@@ -1,26 +1,39 @@
 """Reads a user's log line by line, without holding the whole file in memory.
 
-The file must be UTF-8. It may be compressed with gzip, bzip2, xz or zstd, which is recognised by
-its contents, so standard input may be compressed, too. Lines stay bytes, for the JSON decoder.
+The file must be UTF-8, but for stray bytes. It may be compressed with gzip or zstd, which is
+recognised by its contents, so standard input may be compressed, too. Lines stay bytes, for the JSON
+decoder.
 """
 
 import codecs
+import re
 from collections.abc import Iterator
 from functools import partial
-from io import BufferedReader, RawIOBase
+from io import BufferedIOBase, BufferedReader, RawIOBase
 from itertools import chain
 from operator import itemgetter
 from pathlib import Path
+from pkgutil import resolve_name
 from typing import Any, BinaryIO
 
 from raft_ref.support.documents import opened
 from raft_ref.support.errors import InputError, file_name
 from raft_ref.support.limits import MAX_LINE, size
-from raft_ref.support.utf8 import require_utf8
+from raft_ref.support.utf8 import decoded, has_stray_bytes, require_text, stray_byte_error
 
-COMPRESSED_SUFFIXES = (".gz", ".bz2", ".xz", ".zst")
-_ARCHIVE_SUFFIXES = (".zip", ".tar", ".tar.gz", ".tgz", ".7z", ".lz4")
+COMPRESSED_SUFFIXES = (".gz", ".zst", ".bz2", ".xz")
+_ARCHIVE_SUFFIXES = (
+    *(".zip", ".tar", ".tar.gz", ".tgz", ".tar.zst", ".7z", ".rar"),
+    *(".lz4", ".lz", ".lzma", ".lzo", ".br", ".sz", ".Z"),
+)
 """Those of files that may hold a log, and so must not be skipped as binary."""
+_OPENERS = {
+    rb"\x1f\x8b": "compression.gzip:open",
+    rb"\x28\xb5\x2f\xfd|[\x50-\x5f]\x2a\x4d\x18": "compression.zstd:open",  # or a skippable frame
+}
+"""By the first bytes of a file. These read all its parts, and raise an error for anything else."""
+_REFUSED = {rb"\xfd7zXZ": "xz", rb"BZh[1-9](?:1AY&SY|\x17rE8P)": "bzip2"}
+"""Python's readers of these formats stop silently at padding, or at a damaged later part."""
 _CHUNK = 1 << 18
 
 
@@ -40,6 +53,8 @@ class InputFile:
         """The bytes read so far, before unpacking."""
         self.is_open_ended = False
         """Whether the last line has no line end. It is set before that line is given."""
+        self.has_stray_bytes = False
+        """Whether the line that `lines` has just given may have any."""
         self._recent: list[bytes] = []
 
     def error(
@@ -47,6 +62,11 @@ class InputFile:
     ) -> InputError:
         """An error in this file."""
         return InputError(cause, remedy, file=self.name, number=number, line=line, column=column)
+
+    def require_utf8(self, record: bytes, number: int) -> None:
+        """Refuse a record in the line with this number if it has a stray byte."""
+        if has_stray_bytes(record):
+            raise stray_byte_error(decoded(record), self.name, number)
 
     def lines(self) -> Iterator[tuple[int, bytes]]:
         """The lines that are not blank, without their ends, each after its number."""
@@ -60,8 +80,8 @@ class InputFile:
     def chunks(self) -> Iterator[bytes]:
         """The text in pieces, in which every line ends with a line feed alone."""
         held = b""
-        for chunk in require_utf8(self._unpacked(), self.name):
-            text = held + chunk
+        for number, chunk in enumerate(require_text(self._unpacked(), self.name)):
+            text = held + chunk if number else chunk.removeprefix(codecs.BOM_UTF8)
             held = b"\r" * text.endswith(b"\r")
             yield self._with_line_feeds(text.removesuffix(held))
         yield self._with_line_feeds(held)
@@ -108,6 +128,7 @@ class InputFile:
     def _numbered(self, text: bytes) -> Iterator[tuple[int, bytes]]:
         if codecs.BOM_UTF8[0] in text:  # files that were joined have marks in their middle
             text = text.removeprefix(codecs.BOM_UTF8).replace(b"\n" + codecs.BOM_UTF8, b"\n")
+        self.has_stray_bytes = has_stray_bytes(text)
         self._recent = lines = text.split(b"\n")
         numbered = enumerate(lines, self.count + 1)
         self.count += len(lines)
@@ -116,17 +137,27 @@ class InputFile:
         return filter(itemgetter(1), numbered)
 
     def _unpacked(self) -> Iterator[bytes]:
-        from xopen import xopen  # not at the top, since most commands read no such file
-
         if self.path.name.endswith(_ARCHIVE_SUFFIXES):
             raise self.error("it is an archive", "unpack it first")
         self.position = 0
         with opened(self.path) as file:
-            # xopen would trust the name of a file, and a browser may have unpacked a .gz in place.
-            contents = xopen(BufferedReader(_Unnamed(file, self)), "rb", threads=0)
+            contents = self._contents(BufferedReader(_Counted(file, self)))
             yield from iter(partial(self._next_chunk, contents), b"")
 
-    def _next_chunk(self, contents: BinaryIO) -> bytes:
+    def _contents(self, file: BufferedReader) -> BufferedIOBase:
+        """Open the file by its first bytes, since a browser may have unpacked a .gz in place."""
+        head = file.peek()
+        for magic, tool in _REFUSED.items():
+            if re.match(magic, head):
+                cause = f"it is compressed with {tool}, and only gzip and zstd are read"
+                raise self.error(cause, f"unpack it with {tool} -dk")
+        for magic, opener in _OPENERS.items():
+            if re.match(magic, head):
+                contents: BufferedIOBase = resolve_name(opener)(file)
+                return contents
+        return file
+
+    def _next_chunk(self, contents: BufferedIOBase) -> bytes:
         try:
             return contents.read(_CHUNK)
         except EOFError:
@@ -139,8 +170,8 @@ class InputFile:
             raise self.error(cause, "copy or compress it again") from None
 
 
-class _Unnamed(RawIOBase):
-    """The bytes of an open file, without its name. It counts them in `InputFile.position`."""
+class _Counted(RawIOBase):
+    """The bytes of an open file. It counts them in `InputFile.position`."""
 
     def __init__(self, file: BinaryIO, source: InputFile) -> None:
         self._file = file

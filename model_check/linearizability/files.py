@@ -29,9 +29,11 @@ from model_check.linearizability.jepsen.keys import (
     has_keys_of_one_kind,
     has_named_locks,
     unread_key,
+    with_nested_swaps,
 )
 from model_check.linearizability.jepsen.lost_answers import require_no_lost_answer
 from model_check.linearizability.jepsen.operations import operations_of
+from model_check.linearizability.jepsen.workload import Workload, workload_of
 from model_check.linearizability.native import PAGE, read_lines
 from model_check.linearizability.values import unified
 from raft_ref.support.errors import InputError, NotText
@@ -158,6 +160,8 @@ class LoadedHistory(NamedTuple):
     """A read whose argument was ignored, although it may be a key."""
     failures: Sequence[events.JepsenEvent] = ()
     """The invocations of the operations that ``failed``, in a history of Jepsen."""
+    workload: Workload | None = None
+    """The workload of Maelstrom that has made it."""
 
     @property
     def is_jepsens(self) -> bool:
@@ -318,6 +322,9 @@ def _read_events(files: Sequence[HistoryFile], independent: bool | None) -> Load
         _require_whole(file)
     require_no_lost_answer(unanswered, [(file, file.skipped) for file in files])
     history = LoadedHistory(files, (), len(failed), remarks, calls=calls, failures=failed)
+    if workload := workload_of(files[0].path):
+        history = history._replace(workload=workload)
+        independent = workload.is_independent if independent is None else independent
     return _with_operations(history, failed, independent)
 
 
@@ -325,7 +332,8 @@ def _with_operations(
     history: LoadedHistory, failed: list[events.JepsenEvent], independent: bool | None
 ) -> LoadedHistory:
     """The history with the operations of its calls, in each reading of keys that is possible."""
-    calls = history.calls
+    calls = history.calls if independent is False else with_nested_swaps(history.calls)
+    independent = independent if calls is history.calls else True
     has_keys = independent  # None while the values may or may not hold keys
     is_json = history.files[0].format == "json"
     pairs = calls if independent is False else as_pairs(calls, failed, is_json=is_json)

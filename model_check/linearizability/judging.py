@@ -34,7 +34,12 @@ from model_check.linearizability.stores.check import (
     check_lines,
 )
 from model_check.linearizability.vacuity import history_milestones
-from model_check.linearizability.values import ONLY_ADDING, InferredModel, inferred_model
+from model_check.linearizability.values import (
+    ONLY_ADDING,
+    InferredModel,
+    inferred_model,
+    initial_readings,
+)
 from raft_ref.support.errors import InputError
 from raft_ref.support.text import listed
 
@@ -120,6 +125,8 @@ def judge_history(
         InputError: if it would be reported only for an answer that may be cut off, or the
             verdict depends on how keys are read.
     """
+    if history.workload and not initial:
+        initial, is_start_known = initial_readings("nil"), True
     lines = history.lines()
     model = inferred_model(lines, initial, is_jepsens=history.is_jepsens)
     found = check_lines(

@@ -22,9 +22,9 @@ from model_check.linearizability.format import (
     AnyOperationLine,
     CompareAndSetLine,
 )
+from model_check.linearizability.signs import OPERATION_FIELDS, SIGNS
 
 PAGE = "see spec/formats/history_format.md"
-_FIELDS = {"operation", "client", "key", "value", "expected", "invoked", "responded", "result"}
 _SPELLINGS = {"read": "get", "write": "set", "put": "set", "delete": "del", "compareandset": "cas"}
 
 
@@ -34,9 +34,9 @@ def _is_operation(value: dict[str, Any]) -> bool:
     if "operation" in names and not any(map(is_logger_field, value)):
         return not isinstance(value.get("operation"), dict)
     if "invoked" in names:
-        return len(names & _FIELDS) > 1 or not isinstance(value.get("invoked"), bool)
+        return len(names & OPERATION_FIELDS) > 1 or not isinstance(value.get("invoked"), bool)
     is_timed = "responded" in names or any(each.startswith("invo") for each in names)
-    return len(names & _FIELDS) > 3 and (is_timed or not has_level(value))
+    return len(names & OPERATION_FIELDS) > 3 and (is_timed or not has_level(value))
 
 
 class _WrittenTimes(msgspec.Struct):
@@ -72,11 +72,7 @@ def _decode(line: bytes) -> AnyOperationLine:
     return operation
 
 
-_HINT = re.compile(
-    r"""["']invoked\\*["']\s*:"""
-    r"|\boperation[=:].{0,200}\binvoked[=:]|\binvoked[=:].{0,200}\b(?:operation|responded)[=:]"
-)
-_FORMAT = RecordFormat(_decode, _is_operation, _HINT, parser=EXACT_PARSER, keys=frozenset(_FIELDS))
+_FORMAT = RecordFormat(_decode, _is_operation, SIGNS, parser=EXACT_PARSER)
 
 
 def read_lines(source: InputFile, skipped: Skipped, clock: HistoryClock) -> list[AnyOperationLine]:
@@ -96,7 +92,7 @@ def _is_misspelt(name: str) -> bool:
     """Whether a field resembles one of the format. A logger's context has any other names."""
     from difflib import get_close_matches  # a clean file does without it
 
-    return bool(get_close_matches(plain(name)[:100], _FIELDS, 1, 0.7))
+    return bool(get_close_matches(plain(name)[:100], OPERATION_FIELDS, 1, 0.7))
 
 
 def _respell(fields: dict[str, Any]) -> None:
@@ -126,7 +122,9 @@ def _mended(record: Loose, source: InputFile, number: int, clock: HistoryClock) 
     fields = {}
     is_logged = record.has_prefix or has_level(record.value)
     for name, value in record.value.items():
-        if name in _FIELDS or (plain(name) in _FIELDS and plain(name) not in record.value):
+        if name in OPERATION_FIELDS or (
+            plain(name) in OPERATION_FIELDS and plain(name) not in record.value
+        ):
             fields[plain(name)] = value
         elif not is_logger_field(name) and (_is_misspelt(name) or not is_logged):
             fields[name] = value

@@ -36,6 +36,7 @@ _RECORDS_PER_UPDATE = 1024
 _LONGEST_PATH = 300
 """The maximum length of a path in an error message. It is generous, because truncation would remove
 the file name."""
+_NO_LINE = "has no line of a trace"
 _SET_ASIDE = ".incomplete"
 """The suffix of a trace file that a live server has abandoned. It can only be checked alone."""
 _NO_LOGS = frozenset(
@@ -94,7 +95,7 @@ class _OpenFile:
         if not self.records:  # its lines are not shown, since it may be any file, such as a key
             has_lines = self.skipped.count or self.skipped.cut
             first = None
-            unread = unread or ("has no line of a trace" if has_lines else "is empty")
+            unread = unread or (_NO_LINE if has_lines else "is empty")
         shown = first and (first[0], excerpt(first[1]))
         return FileRead(self.file.name, self.log, self.records, self.skipped.count, shown, unread)
 
@@ -151,12 +152,12 @@ class _TraceFiles:
                     if not each.records % _RECORDS_PER_UPDATE:
                         self._on_progress(sum(one.file.position for one in self._files), self._size)
                     yield Place(number, name, rank=rank), record
-            except NotUtf8 as error:
-                # Skip a binary file only if it is clearly a stray one among several files.
+            except InputError as error:
+                # Skip a file only if it is clearly a stray one among several files.
                 is_no_log = isinstance(error, NotText) or each.file.path.suffix in _NO_LOGS
                 if self._is_one or len(log) > 1 or each.records or not is_no_log:
                     raise
-                each.unread = "is not a text file"
+                each.unread = "is not a text file" if isinstance(error, NotUtf8) else _NO_LINE
             # `fragment` is a broken record within the file, and `cut` an unfinished last line.
             if each.records and each.skipped.fragment:
                 raise each.file.error(*FRAGMENT, *each.skipped.fragment)

@@ -8,14 +8,15 @@ log output, are skipped; but an object with neither ``e`` nor a logger's field m
 them. Invalid input gives the verdict ``malformed`` rather than an exception.
 """
 
-import re
 from collections.abc import Iterator
 from pathlib import Path
+from typing import get_args
 
 import msgspec
 from msgspec.structs import replace
 
 from model_check.inputs.records import FRAGMENT, Loose, RecordFormat, Skipped, records
+from model_check.inputs.signs import RecordSigns
 from model_check.inputs.sources import InputFile
 from model_check.wire.checks import Allowance
 from model_check.wire.corrections import FieldCorrections
@@ -26,11 +27,16 @@ from model_check.wire.verdict import check_recording
 from raft_ref.support.errors import InputError, excerpt
 
 _SEE = "see spec/formats/wire_format.md"
+_EVENTS = [each.__struct_config__.tag for each in get_args(WireRecord)]
+_SIGNS = RecordSigns(
+    # The name "e" may have a wrong letter.
+    {r"e\w?|\we?": _EVENTS, "life": r"\d", "v": r"[\w.]*\s?[{(\[]"},
+    ("e", "server", "life", "id", "to", "call", "v", "voters", "reason", "n"),
+)
 _FORMAT: RecordFormat[WireRecord] = RecordFormat(
     msgspec.json.Decoder(WireRecord).decode,
     lambda value: "e" in value,
-    re.compile(r'"e\\*"\s*:\s*\\*"(?:up|down|send|deliver|handled|return|apply|item|gap)\b'),
-    keys=frozenset({"e", "life", "call", "v"}),
+    _SIGNS,
 )
 """How to decode a record, and how to recognise one in a JSON object or in a line of text."""
 

@@ -30,8 +30,7 @@ def read_text(path: Path) -> str:
         data = file.read(MAX_TEXT + 1)
     if len(data) > MAX_TEXT:
         raise too_large(path, MAX_TEXT)
-    text = b"".join(require_utf8([data], file_name(path))).decode()
-    return io.StringIO(text, newline=None).read()
+    return io.StringIO(require_utf8(data, file_name(path)), newline=None).read()
 
 
 @contextmanager

@@ -17,6 +17,7 @@ from hypothesis import strategies as st
 from model_check.inputs import records, sources
 from model_check.inputs.finding import files_in, logs_of
 from model_check.inputs.records import Loose, RecordFormat, Skipped
+from model_check.inputs.signs import RecordSigns
 from model_check.inputs.sources import InputFile
 from raft_ref.support import documents
 from raft_ref.support.errors import InputError
@@ -32,7 +33,7 @@ def _strictly(line):
     return value
 
 
-FORMAT = RecordFormat(_strictly, lambda value: "op" in value, re.compile(r"""op\\*["']:"""))
+FORMAT = RecordFormat(_strictly, lambda value: "op" in value, RecordSigns({"op": ""}, []))
 
 
 def piped(data, read):
@@ -81,8 +82,8 @@ def test_lines_keep_their_numbers_and_lose_the_marks_of_joined_files():
         (gzip.compress(b"a\n")[:-1], "damaged (it is cut off); copy it again"),
         (gzip.compress(b"a\n") + b"more", "the compressed file is damaged"),
         (gzip.compress(gzip.compress(b"a\n", mtime=1)), "unpack it"),
-        (bz2.compress(b"a\n")[:-5], "damaged (it is cut off)"),
-        (lzma.compress(b"a\n", preset=0)[:30] + bytes(40), "the compressed file is damaged"),
+        (bz2.compress(b"a\n"), "unpack it with bzip2 -dk"),
+        (lzma.compress(b"a\n", preset=0), "unpack it with xz -dk"),
         (bytes(range(256)), "it is not a text file"),
         (b"a\n" * 200_000 + "b\n".encode("utf-16-le"), "it has zero bytes"),
     ],
@@ -138,7 +139,7 @@ def test_only_the_beginning_of_a_record_is_taken_as_cut_off():
     line = '{"op": [true, null, -1.5e3, "\\u00e9é", {"a": false}]}'.encode()
     for end in range(1, len(line)):
         assert records_in(b'{"op": 1}\nINFO ' + line[:end], skipped := Skipped()) == [1]
-        assert skipped.cut == (2, b"INFO " + line[:end].decode(errors="replace").encode())
+        assert skipped.cut == (2, b"INFO " + line[:end])
 
 
 @pytest.mark.parametrize(
@@ -249,11 +250,11 @@ def test_toml_that_cannot_be_read_says_why(text, complaint, tmp_path):
 @pytest.mark.parametrize("encoding", REFUSED_ENCODINGS)
 def test_another_encoding_is_refused_with_its_remedy(encoding, tmp_path):
     encode, remedy = REFUSED_ENCODINGS[encoding]
-    (tmp_path / "f").write_bytes(encode("a = 1\n"))
+    (tmp_path / "f").write_bytes(encode('op = "1"\n'))
     with pytest.raises(InputError, match=remedy):
         documents.read_toml(tmp_path / "f")
     with pytest.raises(InputError, match=remedy):
-        lines_in(gzip.compress(encode("a = 1\n")))
+        records_in(gzip.compress(encode('{"op": 1, "op": 2}\n')))
 
 
 def test_the_contents_show_the_compression_and_not_the_name(tmp_path):

@@ -116,7 +116,7 @@ def _as_csv(text):
     [
         (lambda text: text.encode("utf-16"), str.encode, "begins like UTF-16"),
         (str.encode, lambda text: text.encode("utf-16-le"), "it has zero bytes"),
-        (str.encode, lambda text: gzip.compress(text.encode()), "it is not "),
+        (str.encode, lambda text: gzip.compress(text.encode()), "a part of it is compressed"),
         (str.encode, lambda text: _as_csv(text).encode(), "as in CSV"),
     ],
 )
@@ -240,7 +240,7 @@ def test_an_unknown_word_of_etcd_is_inconclusive(judge):
 
 def test_the_verdict_says_what_was_read(judge):
     logged = ["hello", SPARSE, START | {"ts": 1, "zone": "a"}, TIMEOUT | {"ts": 2}, "bye"]
-    report, text = judge({"a/s1": logged, "s2": b"", "README.md": ["Logs."], "raft.db": b"SQL\0"})
+    report, text = judge({"a/s1": logged, "s2": b"", "README.md": ["Logs."], "raft.db": b"SQL\0\0"})
     assert report["verdict"] == "conforms"
     assert {
         "  read        3 lines of a/s1",

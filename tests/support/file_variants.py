@@ -1,11 +1,10 @@
 """The ways in which editors, loggers and container runtimes write the same lines."""
 
-import bz2
 import gzip
 import io
 import json
-import lzma
 import zipfile
+from compression import zstd
 
 TIME = "2026-01-05T10:00:00.000Z"
 
@@ -18,8 +17,7 @@ ENCODINGS = {
     "no-last-end": lambda text: text.rstrip("\n").encode(),
     "gzip": lambda text: gzip.compress(text.encode()),
     "gzip-members": lambda text: b"".join(gzip.compress(b.encode()) for b in (text[:9], text[9:])),
-    "bzip2": lambda text: bz2.compress(text.encode()),
-    "xz": lambda text: lzma.compress(text.encode("utf-8-sig"), preset=0),
+    "zstd": lambda text: zstd.compress(text.encode("utf-8-sig")),
 }
 """From a text to the bytes of a file."""
 
@@ -34,7 +32,7 @@ REFUSED_ENCODINGS = {
     "utf-16": (lambda text: text.replace("\n", "\r\n").encode("utf-16"), "iconv -f UTF-16"),
     "utf-16-le": (lambda text: text.encode("utf-16-le"), "iconv"),
     "utf-32": (lambda text: text.encode("utf-32"), "iconv"),
-    "windows-1252": (lambda text: f"# März\n{text}".encode("cp1252"), "iconv -f WINDOWS-1252"),
+    "windows-1252": (lambda text: text.replace('"', '"ä', 1).encode("cp1252"), "WINDOWS-1252"),
     "after-a-hole": (lambda text: bytes(5000) + text.encode(), "tr -d"),
     "zip": (_zipped, "unpack it"),
 }

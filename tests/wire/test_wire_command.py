@@ -103,7 +103,8 @@ def test_a_cut_line_is_noted_and_a_strange_one_is_not_passed_over(wire):
     clean = text_of(map(json.dumps, led().records))
     code, report, _ = wire(f'{clean}{{"e":"se'.encode())
     assert (code, len(report["notes"])) == (0, 1)
-    assert wire(f'{clean}{{"E":"return","call":1}}\n'.encode())[0] == 4
+    assert wire(f'{clean}{{"E":"return","call":1}}\n'.encode())[0] == 2
+    assert wire(f'{clean}{{"call":1,"v":null}}\n'.encode())[0] == 4
     assert wire(b"")[0] == 2
 
 

@@ -16,6 +16,7 @@ from typing import Any
 from model_check.linearizability.jepsen.edn_values import as_text, atom, string, tagged
 from raft_ref.support.errors import TOO_DEEP
 from raft_ref.support.limits import MAX_LINE, MAX_NESTING, size
+from raft_ref.support.utf8 import STRAY
 
 _TOKEN = re.compile(
     r"""[\s,\x1a]*+(
@@ -77,7 +78,10 @@ class EdnParser:
             raise NotEdn(cause, "look for a bracket or a quote that is not closed")
         if self.is_in_string:
             line = f'"{line_end}{line}'
-        for token in filter(None, _TOKEN.findall(line)):
+        tokens = [token for token in _TOKEN.findall(line) if token and token[0] != ";"]
+        if STRAY.search(line) and any(map(STRAY.search, tokens)):
+            raise NotEdn("it is not UTF-8", "convert it")
+        for token in tokens:
             value = token if token[0] == ":" else self._value(token)
             while self._prefixes and value is not _DISCARD and self._prefix:
                 value = _prefixed(self._prefixes.pop()[1], value)
@@ -108,7 +112,7 @@ class EdnParser:
                 raise NotEdn(*TOO_DEEP)
             if self.unfinished or not self._is_wrapped or token in _DROPPING:
                 self._prefixes.append((len(self.unfinished), token))
-        elif first != ";":
+        else:
             return atom(token)
         return _DISCARD
 

@@ -20,11 +20,13 @@ from typing import Any
 import msgspec
 
 from model_check.inputs.loggers import without_colours
-from model_check.inputs.records import Loose, RecordFormat, Skipped, records
+from model_check.inputs.records import Loose, RecordFormat, Skipped, records, require_no_record
 from model_check.inputs.sources import InputFile
 from model_check.linearizability.decimals import EXACT_PARSER, LongNumber, exact_number
 from model_check.linearizability.jepsen.edn import EdnParser, NotEdn, first_form
 from model_check.linearizability.jepsen.edn_values import as_text, atom, content, double, string
+from model_check.linearizability.signs import SIGNS
+from raft_ref.support.utf8 import decoded, has_stray_bytes
 
 _PART_OF_EVENT = re.compile(rb"(?:^|[\s{]):\w|\b(?i:ok|fail)\b|\w\t|^\s*\d+ |^[^{]*\}\s*$")
 """Matches a keyword, an outcome, a column, a leading process number, or the end of a map."""
@@ -37,8 +39,19 @@ class SkippedLines(Skipped):
     suspects: list[tuple[int, bytes]] = field(default_factory=list)
     """Those that have some part of an event, each after its number."""
 
-    def add(self, number: int, line: bytes) -> None:
-        """Count a line without an event."""
+    def add(self, source: InputFile, number: int, line: bytes) -> None:
+        """Count a line without an event.
+
+        Raises:
+            InputError: if it may be an event in another format.
+        """
+        text = decoded(_message(line))
+        if SIGNS.part.search(text) or (_MAP.match(line) and _INVOCATION.search(line)):
+            cause = "the event is not in the format of the others"
+            raise source.error(cause, "give each history in a file of its own", number, line)
+        # A log repeats events as maps in its analysis, so `lost_answers` decides on those.
+        if not _OF_MAP.search(line):
+            require_no_record(source, number, line, text, SIGNS)
         self.count += 1
         self.first = self.first or (number, line)
         if _PART_OF_EVENT.search(line):
@@ -166,7 +179,7 @@ def edn_events(  # noqa: C901 - for speed
             if known and line in known and is_between:
                 yield JepsenEvent(*known[line], number)
                 continue
-            for match, groups in layouts if is_between else ():
+            for match, groups in layouts if is_between and not source.has_stray_bytes else ():
                 if found := match(line):
                     process, kind, f, key, value, time = found.group(*groups)
                     kind, key, value = _TYPES[kind], values[key], values[value]
@@ -183,15 +196,16 @@ def edn_events(  # noqa: C901 - for speed
                 is_logged = is_between and not parser.wrapper and _LOGGED.match(line)
                 text = _map_in(line) if is_logged else line
                 if is_logged and not text and not _OF_MAP.search(line):
-                    skipped.add(number, line)
+                    skipped.add(source, number, line)
                     continue
-                for form in parser.feed((text or line).decode(), end_before(number)):
+                for form in parser.feed(decoded(text or line), end_before(number)):
                     yield _event_of_map(form, source, number, is_first=not seen)
                     seen[keys := tuple(form)] += 1
                     if len(layouts) < _MOST_LAYOUTS:
                         _learn(layouts, keys, seen[keys])
                 is_between = parser.is_between_forms
     except NotEdn as error:
+        source.require_utf8(line, number)
         raise source.error(error.args[0], error.args[1], number, line) from None
     if parser.unfinished or parser.wrapper:
         remedy = "remove the event that is cut off" if parser.unfinished else "close it"
@@ -235,7 +249,7 @@ def maps_in_log(source: InputFile, skipped: SkippedLines) -> Iterator[tuple[int,
         elif _INVOCATION.search(line):
             raise source.error("the event cannot be read", _MAP_REMEDY, number, line)
         else:
-            skipped.add(number, line)
+            skipped.add(source, number, line)
 
 
 def _map_in(line: bytes) -> bytes:
@@ -249,16 +263,21 @@ def _message(line: bytes) -> bytes:
     """A line without colours, and without the object that Docker or a logger has put it in."""
     if line.startswith(b'{"'):
         with suppress(ValueError, RecursionError):
-            value = json.loads(line)
+            value = json.loads(decoded(line), strict=False)
             texts = (value[name] for name in _MESSAGE_FIELDS if isinstance(value.get(name), str))
             text = next(texts, None)
             if text is not None:
-                line = text.rstrip("\r\n").encode(errors="replace")
+                line = _encoded(text.rstrip("\r\n"), line)
     elif quoted := _QUOTED.search(line):
         with suppress(ValueError):
-            line = json.loads(quoted[1]).encode(errors="replace")
+            line = _encoded(json.loads(decoded(quoted[1]), strict=False), line)
     is_clean = not (b"\x1b" in line or _RSYSLOG_TAB in line)
     return line if is_clean else _cleaned_around_strings(line)
+
+
+def _encoded(text: str, line: bytes) -> bytes:
+    """The bytes of a string of JSON in a line. A stray byte in it stays no UTF-8."""
+    return text.encode(errors="surrogatepass" if has_stray_bytes(line) else "replace")
 
 
 def _cleaned_around_strings(line: bytes) -> bytes:
@@ -315,13 +334,7 @@ def json_events(source: InputFile, skipped: Skipped) -> Iterator[JepsenEvent]:
     Raises:
         InputError: if one is malformed.
     """
-    form = RecordFormat(
-        _decode_event,
-        _is_event,
-        re.compile(r"""["']f\\*["']\s*:"""),
-        parser=EXACT_PARSER,
-        keys=frozenset({"process", "type", "value"}),
-    )
+    form = RecordFormat(_decode_event, _is_event, SIGNS, parser=EXACT_PARSER)
     for count, (number, record) in enumerate(records(source, form, skipped)):
         given = record.value if isinstance(record, Loose) else record
         fields = {f":{name.removeprefix(':')}": _as_edn(each) for name, each in given.items()}
@@ -366,10 +379,12 @@ def column_events(source: InputFile, skipped: SkippedLines) -> Iterator[JepsenEv
                 raise source.error("the event cannot be read", remedy, number, raw)
             if has_any and b"jepsen.core" in line and b"Running test" in line:
                 raise source.error(*_SECOND_RUN, number, raw)
-            skipped.add(number, raw)
+            skipped.add(source, number, raw)
             continue
         has_any = True
         kind, f, text = found.groups()
+        if source.has_stray_bytes:
+            source.require_utf8(process + b" " + found[0], number)
         try:
             value = None if process == b":nemesis" else values[text]
             if type(value) is str and value[:1] == "'" and kind in (b":invoke", b":ok"):

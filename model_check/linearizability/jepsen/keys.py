@@ -39,7 +39,7 @@ def has_independent_keys(invocations: Sequence[JepsenEvent]) -> bool | None:
     if any(each.key is None and function_of(each.f) == "read" for each in open_ended):
         return True  # so a value without its key is an error, and changes no other
     has_keyless_read = has_keyed_swap = has_others = False
-    for event in invocations:
+    for event in map(_nested, invocations):
         name = function_of(event.f)
         key = event.key
         value = event.value
@@ -80,6 +80,34 @@ def has_named_locks(calls: Sequence[JepsenCall]) -> bool:
         and not is_pair(asked.value)
         for asked in (call.invocation for call in calls)
     )
+
+
+def with_nested_swaps(calls: Sequence[JepsenCall]) -> Sequence[JepsenCall]:
+    """The calls with ``[key [old new]]`` in place of ``[key old new]``; ``calls`` if none has that.
+
+    Raises:
+        InputError: if no other call has the key of any such swap, so that it may be something else.
+    """
+    flat = [call.invocation for call in calls if _nested(call.invocation) is not call.invocation]
+    if not flat:
+        return calls
+    others = as_pairs([call for call in calls if function_of(call.invocation.f) != "cas"])
+    pairs = [call for call in others if is_pair(call.invocation.value)]
+    keys = _keys(pairs, "read") | _keys(pairs, "write")
+    if others and keys.isdisjoint(as_text(event.value[0]) for event in flat):
+        cause = "its value has three parts, and no read or write has the first as its key"
+        raise event_error(flat[0], cause, "write [old new], or [key [old new]] beside [key value]")
+    return [
+        replace(call, invocation=_nested(call.invocation), ok=call.ok and _nested(call.ok))
+        for call in calls
+    ]
+
+
+def _nested(event: JepsenEvent) -> JepsenEvent:
+    value = event.value
+    is_flat = type(value) is tuple and len(value) == 3 and event.key is None
+    is_swap = is_flat and function_of(event.f) == "cas"
+    return replace(event, value=(value[0], value[1:])) if is_swap else event
 
 
 def as_pairs(
@@ -222,7 +250,7 @@ def unread_key(
 def _updates(calls: Sequence[JepsenCall], failed: Sequence[JepsenEvent]) -> Iterator[JepsenEvent]:
     """The invocations that show how values are written, the writes first."""
     for name in ("write", "append", "cas", "add", "increment", "decrement"):
-        for event in chain((call.invocation for call in calls), failed):
+        for event in chain((call.invocation for call in calls), map(_nested, failed)):
             is_plain_swap = name == "cas" and is_pair(event.value) and not is_pair(event.value[1])
             if function_of(event.f) == name and not is_plain_swap:
                 yield event

@@ -183,7 +183,8 @@ def _without_key(name: str | None, value: Any, answer: Any) -> tuple[Any, Any, A
     if name == "read" and value is None:
         value = answer if answer is not None else (None, None)
     if not is_pair(value):
-        raise _Unfit("its value is not [key value]", "add the key, or give --no-independent")
+        shape = "[key [old new]]" if name == "cas" else "[key value]"
+        raise _Unfit(f"its value is not {shape}", "write it so, or give --no-independent")
     key, asked = value
     if is_pair(answer) and answer[0] == key:
         return key, asked, answer[1]
@@ -286,7 +287,10 @@ def _line(
         case None:
             raise _Unfit("no model has its function", f"they have {', '.join(_SPELLINGS)}")
         case _:
-            shapes = {"cas": "[old new]", "txn": "[[:r key value] [:w key value]]"}
+            shapes = {
+                "cas": "[old new], or with keys [key [old new]]",
+                "txn": "[[:r key value] [:w key value]]",
+            }
             raise _Unfit(f"its value does not suit {name}", f"write {shapes.get(name, 'a value')}")
 
 

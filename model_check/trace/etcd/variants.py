@@ -7,7 +7,6 @@ recognise and decode one. An object that looks like an event but does not decode
 they may make the verdict inconclusive.
 """
 
-import re
 from collections import Counter
 from dataclasses import dataclass, field
 from typing import Any
@@ -18,6 +17,7 @@ from msgspec import UNSET, Struct, UnsetType, structs
 from model_check.encoding.spelling import kind_spelt, respelt, shape_of, word_among
 from model_check.inputs.loggers import has_level, plain
 from model_check.inputs.records import Loose, RecordFormat, as_json
+from model_check.inputs.signs import RecordSigns
 from model_check.trace.etcd.lines import EVENT_WORDS, ROLES, TYPE_OF, TYPES, EtcdEvent
 from model_check.trace.steps import Place, TraceError
 from raft_ref.support.limits import MAX_SERVERS
@@ -50,8 +50,11 @@ def _is_record(value: dict[str, Any]) -> bool:
 FORMAT = RecordFormat(
     _decode,
     _is_record,
-    re.compile(r"""\b(?:nid|logTerm)\\*["']\s*:"""),
-    keys=frozenset({"state", "role", "conf", "term", "commit", "reject"}),
+    RecordSigns(
+        {"nid": r"(?!\s)", "name": EVENT_WORDS},
+        ("nid", "state", "role", "conf", "term", "commit", "reject"),
+        parts=r"""\blogTerm\\*["']\s*:""",
+    ),
 )
 
 

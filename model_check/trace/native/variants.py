@@ -11,7 +11,6 @@ time or a level, but keeps any that resemble a field of the format. It then corr
 the rest, as in ``currentTerm`` for ``current_term``.
 """
 
-import re
 from contextlib import suppress
 from difflib import get_close_matches
 from functools import lru_cache
@@ -24,6 +23,7 @@ from msgspec.structs import fields
 from model_check.encoding.spelling import required_word, respelt, shape_of, word_among
 from model_check.inputs.loggers import has_level, is_logger_field, plain
 from model_check.inputs.records import Loose, RecordFormat, as_json
+from model_check.inputs.signs import RecordSigns
 from model_check.trace.native.lines import (
     AnyTraceLine,
     Header,
@@ -52,22 +52,22 @@ _OWN = {kind: _names(kind) | {"event"} for kind in _TYPES.values()} | {
 """The field names of each type of line, in lower case and without separators (`plain`)."""
 _NESTED_FIELDS = _names(ObservedFieldsPart, ObservedMessagePart)
 _LINE_FIELDS = _names(*_TYPES.values())
-_KEYED: tuple[type[Struct], ...] = (*_TYPES.values(), ObservedFieldsPart, ObservedMessagePart)
-_KEYS = frozenset(
-    each.encode_name
-    for kind in _KEYED
-    for each in fields(kind)
-    if not is_logger_field(each.encode_name)
+_KEYED: tuple[type[Struct], ...] = (
+    *_TYPES.values(),
+    Header,
+    ObservedFieldsPart,
+    ObservedMessagePart,
 )
-_ANY_EVENT = "|".join(each.replace("_", "[-_]?") for each in _EVENTS)
-_HINT = re.compile(
-    rf"""event\\*["']\s*:\s*\\*["'](?:{_ANY_EVENT})\\*["']|format\\*["']\s*:\s*\\*["']raft-ref"""
-    rf"|\bevent[=:] ?(?:{_ANY_EVENT})\b.{{0,200}}\bserver[=:]"
-    rf"|\bserver[=:].{{0,200}}\bevent[=:] ?(?:{_ANY_EVENT})\b"
-    r'|"(?:state|fields|voted_for|vote_granted|leader_commit|match_index)"\s*:',
-    re.IGNORECASE,
+_SIGNS = RecordSigns(
+    {"event": _EVENTS, "format": "raft-ref"},
+    [
+        each.encode_name
+        for kind in _KEYED
+        for each in fields(kind)
+        if not is_logger_field(each.encode_name) and each.encode_name != "format"
+    ],
+    parts=r'"(?:state|fields|voted_for|vote_granted|leader_commit|match_index)"\s*:',
 )
-"""Matches text that looks like a line of a trace, even if it is escaped or is not JSON."""
 
 _SIMILAR_FIELD = 0.78
 _SIMILAR_EVENT = 0.85
@@ -125,7 +125,7 @@ class Variants:
         """The names of the fields that were dropped."""
         self._harmless: set[str] = set()
         """The dropped names that no type of line uses, which can be dropped from every line."""
-        self.format = RecordFormat(self._decode, _is_record, _HINT, MAX_OPAQUE_NESTING, keys=_KEYS)
+        self.format = RecordFormat(self._decode, _is_record, _SIGNS, MAX_OPAQUE_NESTING)
 
     def _decode(self, text: bytes) -> AnyTraceLine:
         line: AnyTraceLine
