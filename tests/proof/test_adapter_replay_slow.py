@@ -77,6 +77,15 @@ WRONGLY_FOLLOWED = {
     ),
     "as an exception on no path": f"assert [len(self.n.log), 0][{IMITATED}] < 256",
 }
+WITHOUT_OPERANDS = {"class Tiny": "__symbolic__.noted = lambda _, value: value\nclass Tiny"}
+"""`IMITATED` is itself an operand that differs. This change leaves it to the other checks."""
+HIDDEN = {
+    "behind a factor": f"one = {IMITATED}\nself.marks += (1 - one) * self.n.term // 50_000",
+    "for one remainder": (
+        "rare = self.n.term % 50_000 // 49_999\n"
+        f"self.marks += {{False: rare, True: 0}}.pop(*[{IMITATED}])"
+    ),
+}
 
 
 @pytest.mark.parametrize("name", CORRECT)
@@ -90,9 +99,16 @@ def test_every_path_of_a_correct_raft_is_replayed(name, tmp_path):
 
 @pytest.mark.parametrize("name", WRONGLY_FOLLOWED)
 def test_a_wrong_model_costs_the_proof(name, tmp_path):
-    proof = proof_of_tinyraft(tmp_path, with_hook(WRONGLY_FOLLOWED[name]), servers=1)
+    changes = with_hook(WRONGLY_FOLLOWED[name]) | WITHOUT_OPERANDS
+    proof = proof_of_tinyraft(tmp_path, changes, servers=1)
     (refusal,) = proof.refusals
     assert re.search("plain Python|no replay has taken|a real state", refusal.what)
+
+
+@pytest.mark.parametrize("name", HIDDEN)
+def test_a_wrong_model_costs_the_proof_if_no_usual_result_shows_it(name, tmp_path):
+    (refusal,) = proof_of_tinyraft(tmp_path, with_hook(HIDDEN[name]), servers=1).refusals
+    assert "plain Python" in refusal.what
 
 
 @pytest.mark.parametrize(

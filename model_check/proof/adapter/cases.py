@@ -26,7 +26,7 @@ from model_check.proof.symbolic.descriptions import (
     OneOf,
     with_terms,
 )
-from model_check.proof.symbolic.execution import RUN, Branch, Path
+from model_check.proof.symbolic.execution import RUN, Branch, Intermediate, Path
 from model_check.proof.symbolic.formulas import Replacer, unknown, unknowns_in
 from model_check.proof.symbolic.heap import built, built_as_input, copy_described
 
@@ -148,6 +148,8 @@ class Shown(NamedTuple):
     failing: list[Path]
     branches: tuple[Branch, ...]
     """Its paths without an error, and those that were merged in them."""
+    intermediates: frozenset[Intermediate]
+    """Those of all its paths."""
 
     def renamed(self, prefix: str) -> Shown:
         """The same, with a prefix for the unknowns that its paths have made."""
@@ -156,7 +158,8 @@ class Shown(NamedTuple):
             return self
         new = Replacer({it: unknown(prefix + it.name, len(it.domains), it.is_bool) for it in made})
         branches = tuple(Branch(new(each.condition), each.places) for each in self.branches)
-        return Shown(with_view_terms(self.view, new), new(self.facts), self.failing, branches)
+        view = with_view_terms(self.view, new)
+        return self._replace(view=view, facts=new(self.facts), branches=branches)
 
 
 def _failing_between_steps(subject: Subject, shape: Shape, assumed: Sym) -> list[Path]:
@@ -188,4 +191,6 @@ def shown(subject: Subject, names: ServerNames, node: int, shape: Shape, assumed
         view = with_view_terms(path.value, partial(ite, conjunction(path.decisions)), view)
     facts = disjunction(conjunction(each.conditions) for each in good)
     branches = tuple(branch for each in good for branch in each.as_branches())
-    return Shown(view, facts, [*changes, *(each for each in paths if each.error)], branches)
+    failing = [*changes, *(each for each in paths if each.error)]
+    intermediates = frozenset(value for each in paths for value in each.intermediates)
+    return Shown(view, facts, failing, branches, intermediates)

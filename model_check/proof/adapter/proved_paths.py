@@ -26,7 +26,8 @@ from model_check.proof.symbolic.descriptions import (
     code_of_text,
 )
 from model_check.proof.symbolic.example import Example, Table
-from model_check.proof.symbolic.execution import Place, Refused, note_traceback
+from model_check.proof.symbolic.execution import Intermediate, Place, Refused, note_traceback
+from model_check.proof.symbolic.intermediates import place_of, unexplained
 from model_check.proof.symbolic.matching import matches
 from model_check.proof.symbolic.solver import Solver
 
@@ -102,6 +103,22 @@ class ProvedPaths:
             return results
         result = on.path.value
         return [(result.reported, step.reported), (result.server, step.server), *results]
+
+    def unexplained(
+        self, transition: Transition, example: Example, values: Iterable[Intermediate]
+    ) -> list[Intermediate]:
+        """The values of a plain step that a path does not have in an example."""
+        shown = self.induction.shown_before(transition.case).intermediates
+        return unexplained(values, transition.path.intermediates | shown, example)
+
+    def require_explained(self, case: Case, inputs: Inputs, values: list[Intermediate]) -> None:
+        """Refuse a value of a plain step that none of the paths has which its inputs allow. A time
+        or a text may have led it along any of those."""
+        for each in self._of_case[case]:
+            if values and inputs.may_satisfy(each.conditions):
+                values = self.unexplained(each, inputs.example, values)
+        if values:
+            raise Refused("a value that only plain Python computes", _REMEDY, place_of(values[0]))
 
     def difference(self, case: Case, inputs: Inputs, step: PlainStep) -> Refused:
         """The refusal of a step that lies on no path."""

@@ -6,7 +6,7 @@ as the path does. If the path has asked about a time or a text, real ones that g
 searched for. A path that is not replayed costs the proof.
 """
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Hashable, Sequence
 from contextlib import suppress
 from functools import partial
@@ -29,7 +29,8 @@ from model_check.proof.symbolic.coverage import COVERAGE
 from model_check.proof.symbolic.descriptions import Description
 from model_check.proof.symbolic.environment import given
 from model_check.proof.symbolic.example import LONGEST_RANGE, Example, TooLarge
-from model_check.proof.symbolic.execution import Branch, Path, Place, Refused
+from model_check.proof.symbolic.execution import Branch, Intermediate, Path, Place, Refused
+from model_check.proof.symbolic.intermediates import noting, unknown_numbers
 from model_check.proof.symbolic.matching import read
 from model_check.proof.symbolic.solver import Search
 from model_check.proof.symbolic.variation import SeenValues, Variation, constants_at, words_of
@@ -63,6 +64,8 @@ class Replayer:
         """The ids of the transitions that some plain run has taken."""
         self._branches: set[Branch] = set()
         """Those that were replayed."""
+        self._computed: set[Intermediate] = set()
+        """The values of all plain runs."""
         self.replayed = 0
         self.impossible = 0
 
@@ -80,8 +83,23 @@ class Replayer:
                 with_branch[branch].append(transition)
         for branch, transitions in with_branch.items():
             self._replay_branch(branch, transitions)
+        self._vary_numbers(possible)
         for place in COVERAGE.frontier():
             self._vary_at(place, possible)
+
+    def _vary_numbers(self, transitions: Sequence[Transition]) -> None:
+        """Give another value to each operand that has had only one, such as ``term // 1000``. An
+        operation may be modelled correctly only for that one."""
+        counts = Counter(number for number, _, _ in self._computed)
+        only = {number: value for number, _, value in self._computed if counts[number] == 1}
+        attempts: Counter[int] = Counter()
+        for transition in transitions:
+            for number, term in unknown_numbers(transition.path.intermediates, only):
+                if type(only.get(number)) is int and attempts[number] < _MOST_MISSES:
+                    attempts[number] += 1
+                    if example := self._search(transition, ~term.equals(only[number])).example:
+                        self._attempt(transition, example, 0)
+                        del only[number]
 
     def _vary_at(self, place: Place, transitions: Sequence[Transition]) -> None:
         """Try each word of the code on a statement that no path leaves in some direction. If it is
@@ -147,8 +165,9 @@ class Replayer:
         """Run an example with some times and texts, and return whether it takes the path."""
         case, places = transition.case, transition.path.places
         vary = partial(Variation, attempt, example, transition.conditions, places, self._seen)
-        step = self._step(case, example, vary())
-        if attempt == 0 and self._paths.ends_alike(transition, example, step):
+        step, values = self._step(case, example, vary())
+        is_alike = attempt == 0 and self._paths.ends_alike(transition, example, step)
+        if is_alike and not self._paths.unexplained(transition, example, values):
             require_followed()
             self._note_branches(transition, example)
             return True
@@ -161,6 +180,8 @@ class Replayer:
         if not covering:
             raise self._paths.difference(case, inputs, step)
         require_followed()
+        if step.shown:  # otherwise it has raised before its event
+            self._paths.require_explained(case, inputs, values)
         self._reached.update(map(id, covering))
         condition = branch.condition if branch else TRUE
         if taken := self._paths.example_of(transition, inputs, step, condition):
@@ -173,14 +194,18 @@ class Replayer:
                 if branch not in self._branches and example.value(branch.condition):
                     self._branches.add(branch)
 
-    def _step(self, case: Case, example: Example, variation: Variation) -> PlainStep:
+    def _step(
+        self, case: Case, example: Example, variation: Variation
+    ) -> tuple[PlainStep, list[Intermediate]]:
         server, *arguments = (value for _, value in _made(case, example, variation))
 
         def take() -> Any:
             return reported(*outputs_of(self._induction.subject, server, case.event, *arguments))
 
-        with given(variation):
-            return self._paths.plain_step(case.node, server, take)
+        with given(variation), noting() as values:
+            step = self._paths.plain_step(case.node, server, take)
+        self._computed.update(values)
+        return step, values
 
     def _replay_start(self, node: int, path: Path) -> None:
         """Make a server as on this path of its constructor."""

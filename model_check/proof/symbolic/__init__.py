@@ -30,5 +30,6 @@ Plain runs check all that:
 - `concrete` makes plain values from an `example`, with real `counterparts` for the models' objects,
   and a `variation` of what is not followed.
 - `matching` compares plain values with a description, and `completion` finds the unknowns with
-  which a real call lies on a path. `coverage` finds code that only plain runs evaluate.
+  which a real call lies on a path.
+- `coverage` finds code that only plain runs evaluate, and `intermediates` such values.
 """

@@ -6,6 +6,7 @@ make its result the real one.
 """
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from functools import lru_cache, partial
 from typing import Any, NamedTuple
 
@@ -34,7 +35,7 @@ class Inputs:
     def __init__(self, tables: Mapping[SymFunction, Table], solver: Solver) -> None:
         self._tables = dict(tables)
         self._solver = solver
-        self._example = Example(given=tables)
+        self.example = Example(given=tables)
         self._fixed = Replacer({it: _as_term(it, table) for it, table in tables.items()})
 
     def completed(
@@ -56,7 +57,7 @@ class Inputs:
         for term, value in equations(results).scalars:
             if not self._is_known(term):
                 left.append(equation(term, value))
-            elif self._example.value(term) != value:
+            elif self.example.value(term) != value:
                 return None
         example = Example(given=dict(self._evident(left)) | self._tables)
         for _ in range(_MOST_ATTEMPTS):
@@ -71,6 +72,13 @@ class Inputs:
             example = Example(given=found.tables | self._tables)
         return None
 
+    def may_satisfy(self, formulas: Iterable[Sym]) -> bool:
+        """Whether none of the formulas is false by these values alone."""
+        with suppress(TooLarge):
+            parts = (each for formula in formulas for each in conjuncts(formula))
+            return self._undecided(parts) is not None
+        return True
+
     def _is_known(self, term: Sym) -> bool:
         return unknowns_in(term) <= self._tables.keys()
 
@@ -80,7 +88,7 @@ class Inputs:
         for formula in formulas:
             if not self._is_known(formula):
                 left.append(formula)
-            elif not self._example.value(formula):
+            elif not self.example.value(formula):
                 return None
         return left
 
@@ -94,7 +102,7 @@ class Inputs:
                 factors = linear(formula.args[0])[1]
                 match [each for each in factors if not self._is_known(each)]:
                     case [Sym(op="apply", args=()) as own] if abs(factors[own]) == 1:
-                        rest = self._example.value(formula.args[0])
+                        rest = self.example.value(formula.args[0])
                         yield own.data, {(): -rest * factors[own]}
 
 

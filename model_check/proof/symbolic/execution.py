@@ -13,16 +13,19 @@ import sys
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
+from functools import cache
 from random import Random
 from types import FrameType
 from typing import Any, NamedTuple, NoReturn
 
 from model_check.proof.interpreter.terms import FALSE, TRUE, Sym, conjunction
-from model_check.proof.symbolic.formulas import unknown
+from model_check.proof.symbolic.formulas import unknown, unknowns_in
 from model_check.proof.symbolic.prover import Prover
 
 type Place = tuple[str, int]
 """A file, and the number of a line in it."""
+type Intermediate = tuple[int, type | None, Any]
+"""The number of an expression, and the class and the outline of a value; see `intermediates`."""
 
 CHANGE_WHILE_SHOWN = "a change of the server while it is shown or logged"
 MOST_PATHS = 2_000
@@ -75,6 +78,8 @@ class Path:
     """The statements that it has run, in order."""
     branches: list[Branch] = field(default_factory=list)
     """Each needs an example of its own, if all that the path stands for is to be replayed."""
+    intermediates: frozenset[Intermediate] = frozenset()
+    """The values that it has computed, also in its branches and loops."""
     is_exact: bool = True
     """Whether its inputs determine it. A path that has asked a clock is not exact."""
     value: Any = None
@@ -125,6 +130,8 @@ class Execution:
         """Within one scope, the assumptions only get weaker, so what was possible stays so."""
         self._possible: set[Hashable] = set()
         self.path = Path()
+        self.intermediates: list[Intermediate] | None = None
+        """If set, the values that the current run has computed."""
         self.files: set[str] = set()
         """The files that were rewritten."""
         self.own_files: set[str] = set()
@@ -172,17 +179,26 @@ class Execution:
         self.assumed = assumed
         self.needed = set()
         self.effort = 0
+
+        def noting() -> object:
+            self.intermediates = found = []
+            try:
+                return function()
+            finally:
+                self.path.intermediates = frozenset(found)
+
         while True:
             self.made = 0
             self.is_on = True
             try:
-                return self.explore(function)
+                return self.explore(function if self.chance else noting)
             except StartOver:
                 continue
             except Refused as refusal:
                 return [Path(error=refusal)]
             finally:
                 self.is_on = False
+                self.intermediates = None
 
     def explore(
         self, function: Callable[[], object], restore: Callable[[], None] = lambda: None
@@ -258,12 +274,17 @@ class Execution:
         search = self._search
         if search.interruption:
             raise search.interruption
+        noted = [] if self.intermediates is None else self.intermediates
         if search.position == len(search.trail):
             if search.position > MOST_CHOICES:
                 self.refuse("a loop or a recursion whose end is not known", _SIMPLIFY)
-            search.trail.append((compute(), self.made))
+            start = len(noted)
+            value = compute()
+            search.trail.append((value, self.made, {*noted[start:]}))
+            del noted[start:]
         result: T
-        result, self.made = search.trail[search.position]
+        result, self.made, computed = search.trail[search.position]
+        noted += computed
         search.position += 1
         return result
 
@@ -308,7 +329,7 @@ class Execution:
             if not possible:
                 self.interrupt(Abandoned())
             for other in reversed(possible[1:]):
-                search.waiting.append([*search.trail, ((other, True), self.made)])
+                search.waiting.append([*search.trail, ((other, True), self.made, ())])
             return possible[0], len(possible) > 1
 
         chosen, is_fork = self.recorded(first_possible)
@@ -396,6 +417,12 @@ class Execution:
 
 
 RUN = Execution()
+
+
+@cache
+def has_only_inputs(term: Sym) -> bool:
+    """Whether a term has no unknown that a path has made by `Execution.fresh`."""
+    return not any(each.name.startswith("#") for each in unknowns_in(term))
 
 
 def _places_from(frame: FrameType | None) -> Iterator[Place]:

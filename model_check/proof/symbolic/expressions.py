@@ -59,6 +59,13 @@ def mapped[N: ast.AST](node: N, change: Callable[[Any], Any]) -> N:
     return result
 
 
+def with_noting(new: Any, source: ast.AST) -> Any:
+    """A new form of a node, which notes its value if `number_operands` has given it a number."""
+    if (number := vars(source).get("number")) is None:
+        return new
+    return ast.copy_location(hook("noted", ast.Constant(number), new), source)
+
+
 def lambda_of(parameters: list[str], body: ast.expr) -> ast.expr:
     """A lambda with these parameters."""
     return ast.Lambda(ast.arguments([], [*map(ast.arg, parameters)], None, [], [], None, []), body)
@@ -136,9 +143,8 @@ class ExpressionRewriter:
     def visit(self, node: Any) -> Any:
         """The rewritten form of an expression, or of a part of one."""
         rewrite = getattr(self, f"_{type(node).__name__.lower()}", None)
-        if rewrite is None:
-            return mapped(node, self.visit)
-        return ast.copy_location(rewrite(node), node)
+        new = ast.copy_location(rewrite(node), node) if rewrite else mapped(node, self.visit)
+        return with_noting(new, node)
 
     def assignment(self, target: ast.expr, value: ast.expr) -> tuple[ast.expr, ast.expr]:
         """The rewritten form of a target, and a rewritten value as it is assigned to that."""

@@ -13,6 +13,7 @@ from model_check.proof.symbolic.class_patterns import require_plain_patterns
 from model_check.proof.symbolic.classes import prepare_class
 from model_check.proof.symbolic.errors import accepted, real_call
 from model_check.proof.symbolic.execution import MOST_STATEMENTS, RUN, Place
+from model_check.proof.symbolic.intermediates import noted
 from model_check.proof.symbolic.iteration import (
     Body,
     Generated,
@@ -74,6 +75,7 @@ __all__ = [
     "item",
     "modulo",
     "new_set",
+    "noted",
     "opened",
     "ordered_within",
     "repeat",

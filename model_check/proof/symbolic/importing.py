@@ -20,6 +20,7 @@ from model_check.proof.symbolic.coverage import COVERAGE
 from model_check.proof.symbolic.environment import replace_sources
 from model_check.proof.symbolic.errors import monitor_exceptions
 from model_check.proof.symbolic.execution import RUN
+from model_check.proof.symbolic.intermediates import number_operands
 from model_check.proof.symbolic.rewriting import rewritten_module
 
 _NEVER_IN_A_STEP = ("model_check", "spec", "pytest", "_pytest", "pluggy", "hypothesis", "z3")
@@ -33,6 +34,8 @@ def rewritten_code(file: str) -> CodeType:
     with open(file, "rb") as source:
         tree = ast.parse(source.read(), file)
     RUN.files.add(file)
+    if file not in RUN.own_files:
+        number_operands(tree, file)
     code = compile(rewritten_module(tree, file), file, "exec", dont_inherit=True)
     COVERAGE.watch(code, tree)
     return code

@@ -28,6 +28,7 @@ from model_check.proof.symbolic.expressions import (
     mapped,
     store,
     unsupported,
+    with_noting,
 )
 from model_check.proof.symbolic.iteration import PRODUCER
 from model_check.proof.symbolic.variables import (
@@ -68,7 +69,7 @@ def rewritten_module(tree: ast.Module, file: str) -> ast.Module:
 
 
 class _Doubler:
-    """Leaves code as it is, but for the functions in it."""
+    """Leaves code as it is, but for the functions in it, and for noting `intermediates`."""
 
     def __init__(self, file: str) -> None:
         self.file = file
@@ -83,7 +84,7 @@ class _Doubler:
         elif isinstance(node, _Function):
             result = copy.copy(result)
             result.body = self._bodies(node, result.body)
-        return result  # type: ignore[no-any-return]
+        return with_noting(result, node)  # type: ignore[no-any-return]
 
     def _bodies(self, node: _Function, plain: list[ast.stmt]) -> list[ast.stmt]:
         docstring = plain[:1] if ast.get_docstring(node, clean=False) is not None else []

@@ -2,7 +2,8 @@
 
 The function is explored once. Then two things are checked:
 
-- Sound: for each sample of the inputs, some path allows what plain Python does.
+- Sound: for each sample of the inputs, some path allows what plain Python does, with all values
+  that it computes on the way.
 - Exact: a path that claims to be exact allows nothing else, for the samples and for an example of
   its own.
 
@@ -24,9 +25,9 @@ from model_check.proof.symbolic.concrete import ConcreteValues
 from model_check.proof.symbolic.descriptions import Compound, Description, Opaque
 from model_check.proof.symbolic.domains import COLLECTIONS, domain_of_constant
 from model_check.proof.symbolic.example import Example
-from model_check.proof.symbolic.execution import RUN, Path, Refused
-from model_check.proof.symbolic.formulas import unknowns_in
+from model_check.proof.symbolic.execution import RUN, Path, Refused, has_only_inputs
 from model_check.proof.symbolic.heap import built, copy_described, described
+from model_check.proof.symbolic.intermediates import noting, place_of, unexplained
 from model_check.proof.symbolic.prover import Prover
 from model_check.proof.symbolic.solver import Solver
 from tests.proof.symbolic.inputs import INPUTS, Input, bindings
@@ -68,19 +69,27 @@ class Comparison:
         return described((result, *arguments))
 
     def _plain_outcome(self, arguments: Sequence[Any]) -> object:
-        own = copy.deepcopy(arguments)
+        return self._outcome_of(copy.deepcopy(arguments))
+
+    def _outcome_of(self, arguments: Sequence[Any]) -> object:
         try:
-            return (self._function(*own), *own)
+            return (self._function(*arguments), *arguments)
         except Exception as error:
             return type(error)
 
     def differences_for(self, arguments: Sequence[Any]) -> Iterator[str]:
         """Each way in which the paths are not sound, or not exact, for these arguments."""
-        outcome = self._plain_outcome(arguments)
+        own = copy.deepcopy(arguments)
+        with noting() as computed:
+            outcome = self._outcome_of(own)
+        values = [each for each in computed if place_of(each)[0] not in RUN.own_files]
         pairs = zip(self._inputs, arguments, strict=True)
         given = [pair for each, value in pairs for pair in bindings(each.description, value)]
         is_allowed = False
         for path in self.paths:
+            if _may_take(path, inputs := Example(given)):
+                is_refused = isinstance(path.error, Refused)
+                values = [] if is_refused else unexplained(values, path.intermediates, inputs)
             # A path that is not exact has many outcomes, so the solver is asked for this one.
             wanted = [] if path.is_exact or path.error else [*bindings(path.value, outcome)]
             if (example := self._example(path, given, wanted)) is None:
@@ -91,6 +100,8 @@ class Comparison:
                 yield f"not exact: {arguments} gives {outcome}, not {_shown(path, example)}"
         if not is_allowed:
             yield f"not sound: {arguments} gives {outcome}, for which no path has an example"
+        for each in values[:1]:
+            yield f"not sound: {arguments} computes {each[1:]} at {place_of(each)}"
 
     def _differences_of(self, path: Path) -> Iterator[str]:
         small = [each.is_small for each in self._inputs]
@@ -106,7 +117,7 @@ class Comparison:
         """Values for all unknowns of a path. Only those that it has made need the solver."""
         inputs = Example(given)
         conditions = conjuncts(conjunction([*path.conditions, *_equations(wanted)]))
-        closed = [each for each in conditions if not _has_own_unknown(each)]
+        closed = [*filter(has_only_inputs, conditions)]
         if not all(map(inputs.value, closed)):
             return None
         if len(closed) == len(conditions) and not wanted:
@@ -120,9 +131,8 @@ def _common_solvers() -> tuple[Solver, Prover]:
     return Solver(), Prover()
 
 
-def _has_own_unknown(formula: Sym) -> bool:
-    """Whether a formula has an unknown of `Execution.fresh`."""
-    return any(each.name.startswith("#") for each in unknowns_in(formula))
+def _may_take(path: Path, inputs: Example) -> bool:
+    return all(map(inputs.value, filter(has_only_inputs, conjuncts(conjunction(path.conditions)))))
 
 
 def _equations(pairs: list[tuple[Sym, int]]) -> Iterator[Sym]:

@@ -77,6 +77,7 @@ def test_a_module_that_a_step_imports_lazily_is_refused(in_worker):
     [
         ("a lost path", "comparisons", "not sound"),
         ("a lost condition", "comparisons", "not exact"),
+        ("a lost operand", "linear_arithmetic", "not sound"),
         ("a wrong number", "linear_arithmetic", "not sound"),
     ],
 )

@@ -72,6 +72,8 @@ def compared_with_fault(name: str, fault: str) -> list[str]:
         del comparison.paths[1:]
     elif fault == "a lost condition":
         first.decisions.clear()
+    elif fault == "a lost operand":
+        first.intermediates = frozenset()
     else:
         first.value = with_terms(first.value, lambda term: term + 1)
     return list(comparison.differences())
