@@ -159,7 +159,8 @@ class IncrementalZ3:
         self._z3 = z3
         self._solver = z3.SimpleSolver(ctx=z3.Context())
         self._solver.set("rlimit", attempt.milliseconds * UNITS_PER_MILLISECOND["z3"])
-        self._solver.set("timeout", attempt.milliseconds * PATIENCE)
+        # A timer and a handler of Ctrl-C would each cost system calls for every question.
+        self._solver.set("ctrl_c", False)
         self._solver.set("random_seed", attempt.seed)
         self._solver.set("arith.solver", 2)  # the older one is the faster here
         z3.set_param("model.compact", False)  # that takes longer than finding the model
