@@ -14,7 +14,8 @@ without being followed is refused.
   others are in `scalars` with its `arithmetic`, `lists`, `subsets`, `encodings` and `iteration`.
 - Data that is not followed has one of the `domains`. Its operations are in `unknown_arithmetic`,
   `unknown_comparisons`, `unknown_methods`, `unknown_containers`, `unknown_times` and
-  `unknown_calls`, on top of `operands`, `lengths` and `formats`.
+  `unknown_calls`, on top of `operands`, `lengths` and `formats`. `showing` runs the user's
+  methods, such as ``__repr__``, for a text that is not followed.
 - `orders` and `unordered_lists` keep the order of a set unknown.
 - `heap` turns live `objects` into immutable `descriptions`, and back. `sameness` compares those,
   `merging` joins them, and `opaques` drops their content. `branches` uses them to merge paths, and

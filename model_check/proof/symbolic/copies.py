@@ -32,7 +32,14 @@ from model_check.proof.symbolic.descriptions import (
     Subset,
     within_description,
 )
-from model_check.proof.symbolic.domains import COLLECTIONS, HASH, NUMBERS, TEXTS, AnyObject
+from model_check.proof.symbolic.domains import (
+    COLLECTIONS,
+    HASH,
+    NUMBERS,
+    TEXTS,
+    AnyObject,
+    is_users_function,
+)
 from model_check.proof.symbolic.errors import deliberate
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.heap import Describer, Encoding, built, copy_described
@@ -47,14 +54,20 @@ COPY_METHODS = (
 DICT_METHODS = ("__iter__", "__setitem__", "__init__", "items")
 """Those that it may call besides, for a dict."""
 LITERALS = frozenset({NoneType, *NUMBERS, *TEXTS})
-_CONSTRUCTING = ("__init__", "__new__", "__post_init__", "__repr__", "__setattr__")
+_CONSTRUCTING = (
+    "__init__",
+    "__new__",
+    "__post_init__",
+    "__repr__",
+    "__setattr__",
+    "__getattribute__",
+)
 
 
 def own_method(kind: object, names: tuple[str, ...]) -> str | None:
     """The first of these methods that the user's code defines for a class."""
     for name in names:
-        code = getattr(getattr(kind, name, None), "__code__", None)
-        if code and code.co_filename in RUN.files:
+        if is_users_function(getattr(kind, name, None)):
             return name
     return None
 

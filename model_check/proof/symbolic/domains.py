@@ -12,7 +12,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 from enum import Enum
-from types import FunctionType, NoneType
+from functools import cache
+from types import FunctionType, MethodType, NoneType
 from typing import Any
 from uuid import UUID
 
@@ -102,6 +103,11 @@ class Domain:
         """Whether an integer may be too large for a float, or for a text."""
         return int in self.kinds and math.isinf(self.bound)
 
+    @property
+    def may_be_nan(self) -> bool:
+        """Whether a float may be NaN or infinite."""
+        return float in self.kinds and math.isinf(self.bound)
+
     def widened(self) -> Domain:
         """The domain with the next of a few bounds."""
         if self.kinds.isdisjoint(NUMBERS):
@@ -157,7 +163,8 @@ def domain_of_constant(value: Any) -> Domain:
     if kind is datetime and value.tzinfo is not None:
         kind = AwareDatetime if type(value.tzinfo) is type(UTC) else AnyObject
     elif kind not in SCALARS:
-        return PLAIN if isinstance(value, Enum) and is_plain_class(kind) else ANYTHING
+        is_plain = isinstance(value, Enum) and is_plain_class(kind)
+        return PLAIN if is_plain and not has_special_methods(type(value._value_)) else ANYTHING
     bound = magnitude(value) if kind in NUMBERS else 0.0
     return Domain(frozenset({kind}), bound, kind not in TEXTS or value.isascii())
 
@@ -175,10 +182,19 @@ def is_plain_class(kind: type) -> bool:
     return found is kind and kind not in copyreg.dispatch_table and not has_special_methods(kind)
 
 
-def has_special_methods(kind: type) -> bool:
+@cache
+def has_special_methods(kind: Any) -> bool:
     """Whether showing, comparing or copying an instance may run the user's code."""
     members = (each for base in kind.__mro__ for each in vars(base).items())
     special = (it for name, it in members if name.startswith("__") and name not in _OF_MAKING)
-    functions = (it.__func__ if type(it) is staticmethod else it for it in special)
-    codes = (each.__code__ for each in functions if type(each) is FunctionType)
-    return any(each.co_filename in RUN.files for each in codes)
+    return any(map(is_users_function, special))
+
+
+def is_users_function(value: Any) -> bool:
+    """Whether a value is a rewritten function, or wraps one as `reprlib.recursive_repr` does."""
+    if type(value) in (staticmethod, classmethod, MethodType):
+        return is_users_function(value.__func__)
+    if type(value) is not FunctionType:
+        return False
+    is_rewritten = value.__code__.co_filename in RUN.files
+    return is_rewritten or is_users_function(getattr(value, "__wrapped__", None))

@@ -11,15 +11,17 @@ import sys
 from collections import defaultdict
 from collections.abc import Callable, Mapping
 from functools import partial
+from types import BuiltinFunctionType
 from typing import Any
 
-from model_check.proof.symbolic import texts
+from model_check.proof.symbolic.copies import own_method
 from model_check.proof.symbolic.domains import has_special_methods
 from model_check.proof.symbolic.errors import real_call
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.heap import is_constant
 from model_check.proof.symbolic.own_operators import is_of_library
 from model_check.proof.symbolic.scalars import decided
+from model_check.proof.symbolic.showing import show
 from model_check.proof.symbolic.stand_ins import StandIn, Store
 
 LEVELS = {
@@ -30,7 +32,8 @@ LEVELS = {
     "critical": logging.CRITICAL,
 }
 """By the name of a logger's method, its level."""
-_HANDLERS = (
+_PLAIN_PARTS = (
+    *(logging.Logger, logging.RootLogger, logging.Formatter, logging.Filter, io.TextIOWrapper),
     *(logging.StreamHandler, logging.FileHandler, logging.NullHandler, type(logging.lastResort)),
     *(logging.handlers.RotatingFileHandler, logging.handlers.TimedRotatingFileHandler),
 )
@@ -82,11 +85,20 @@ def _is_mapping_with_methods(value: object) -> bool:
 
 def show_silently(value: object) -> None:
     """Make a text of a value, as a handler does. A method that may raise is refused."""
-    methods = (getattr(type(value), name, None) for name in _CONVERSIONS)
-    files = {getattr(getattr(each, "__code__", None), "co_filename", None) for each in methods}
-    if type(value) is defaultdict or not files.isdisjoint(RUN.files):
-        RUN.refuse(f"logging a {type(value).__name__}, which may run code", "Log its `repr`.")
-    texts.show(value)
+    for each in (value, *(value.values() if type(value) is dict else ())):
+        if type(value) is defaultdict or own_method(type(each), _CONVERSIONS):
+            RUN.refuse(f"logging a {type(each).__name__}, which may run code", "Log its `repr`.")
+    show(value, *_causes(value), has_digits=False)
+
+
+def _causes(error: Any) -> list[object]:
+    """The exceptions and the notes that a traceback shows besides this one."""
+    found = [error]
+    for each in found:  # it grows
+        if issubclass(type(each), BaseException):
+            more = each.__cause__, each.__context__, vars(each).get("__notes__")
+            found += [it for it in more if not any(it is known for known in found)]
+    return found[1:]
 
 
 def _is_enabled(logger: logging.Logger, level: Any) -> bool:
@@ -100,7 +112,7 @@ def _is_enabled(logger: logging.Logger, level: Any) -> bool:
 
 def _require_plain(logger: logging.Logger) -> None:
     """Refuse a logger whose records could reach the user's code, or be read again."""
-    parts: list[object] = [*logger.filters]
+    parts: list[object] = [logger, logging.lastResort, *logger.filters]
     if logging.getLogRecordFactory() is not logging.LogRecord:
         parts.append(logging.getLogRecordFactory())
     current: logging.Logger | None = logger
@@ -113,10 +125,12 @@ def _require_plain(logger: logging.Logger) -> None:
                 getattr(handler, "stream", None),
             ]
         current = current.parent if current.propagate else None
-    plain = (*_HANDLERS, logging.Formatter, logging.Filter, io.TextIOWrapper, type(None))
-    for part in parts:
-        if type(part) not in plain:
+    for part in (each for each in parts if each is not None):
+        if type(part) not in _PLAIN_PARTS:
             _refuse_configuration(part)
+        for hook in filter(callable, vars(part).values()):  # such as a handler's ``rotator``
+            if type(hook) is not BuiltinFunctionType:
+                _refuse_configuration(hook)
 
 
 def _refuse_configuration(part: object) -> None:

@@ -9,7 +9,7 @@ import math
 import numbers
 from collections.abc import Callable, Hashable, Iterable, Sequence
 from datetime import date, timedelta
-from enum import Enum
+from enum import Enum, Flag
 from functools import partial
 from itertools import product
 from types import NoneType
@@ -40,6 +40,8 @@ def operand(value: Any) -> Any:
         is_none = value.kind is NoneType
         return None if is_none else RUN.answers.get((value.identity, "value"), value)
     require_plain_scalar(value)
+    if isinstance(value, Flag):  # it has a length, and its operators give flags
+        return value
     if isinstance(value, Enum) and issubclass(type(value), int | str):  # compared by its value
         return int.__index__(value) if isinstance(value, int) else str.__str__(value)
     return value
@@ -62,12 +64,13 @@ def domain(value: Any) -> Domain:
 
 
 def identity(value: Any) -> Hashable:
-    """What tells an `operand` from others in `remembered` questions."""
+    """The key of an `operand` in `remembered` questions."""
     if type(value) is tuple:
         return tuple(map(identity, value))
     if type(value) is Unknown:
         return value.identity
-    return Constant(value) if type(value) in SCALARS else object()
+    is_nan = type(value) is float and math.isnan(value)  # a container finds only the same object
+    return Constant(value) if type(value) in SCALARS and not is_nan else object()
 
 
 def narrowed(value: Any) -> Any:
@@ -148,7 +151,7 @@ def may_raise(error: Exception, *operands: Any) -> None:
 
 def result_of(name: str, operands: tuple[Any, ...], values: Domain) -> Unknown:
     """Any value of a domain; the same one whenever a path repeats the operation."""
-    if float in values.kinds and math.isinf(values.bound):
+    if values.may_be_nan:
         return Unknown.of(values)  # in a tuple, a NaN equals only the very same object
     return remembered((name, identity(operands)), partial(Unknown.of, values))
 

@@ -8,6 +8,7 @@ import math
 import numbers
 import operator
 import sys
+from collections import UserString
 from collections.abc import Callable
 from datetime import timedelta
 from enum import Flag
@@ -23,14 +24,7 @@ from model_check.proof.interpreter.terms import (
     term_of,
 )
 from model_check.proof.symbolic.arithmetic import greater, note_threshold, with_constant
-from model_check.proof.symbolic.descriptions import (
-    Constant,
-    Integer,
-    OneOf,
-    code_of,
-    is_option,
-    kind_of,
-)
+from model_check.proof.symbolic.descriptions import Constant, Integer, OneOf, code_of, kind_of
 from model_check.proof.symbolic.domains import ANY_TEXT
 from model_check.proof.symbolic.errors import deliberate, real_call
 from model_check.proof.symbolic.execution import RUN
@@ -274,7 +268,10 @@ class Choice(StandIn):
     def satisfies(self, test: Callable[[Any], object], of_text: Sym = FALSE) -> Sym:
         """Whether it is one of the options that pass a test, or a string with ``of_text``."""
         own = self.one_of
-        passing = [code for code, option in own.options if test(option.value)]
+        try:
+            passing = [code for code, option in own.options if test(option.value)]
+        except Exception:  # Python would test only one option
+            self.refuse()
         if len(passing) == len(own.options) and not own.may_be_text:
             return TRUE
         is_text = of_text & (own.code >= 0) if own.may_be_text else FALSE
@@ -291,7 +288,7 @@ class Choice(StandIn):
         return options[chosen][1].value
 
     def _operand(self) -> Any:
-        """What stands for it in an operation other than equality."""
+        """The value that takes its place in an operation other than equality."""
         if (term := term_from(self)) is not None and kind_of(self.one_of) is int:
             return number(term)
         value = self.decided()
@@ -302,7 +299,7 @@ class Choice(StandIn):
         return Unknown.of(ANY_TEXT, TextCode(self.one_of.code))
 
     def equals(self, other: object) -> Sym | None:
-        """Whether it equals another value; None if that is for the other value to say."""
+        """Whether it equals another value; None for a stand-in of which no formula says that."""
         own = self.one_of
         if type(other) is Choice and own.may_be_text and other.one_of.may_be_text:
             options = (option.value for _, option in (*own.options, *other.one_of.options))
@@ -318,12 +315,15 @@ class Choice(StandIn):
             )
         if type(other) is Number:
             return disjunction(
-                own.code.equals(code) & other.term.equals(int(option.value))
+                own.code.equals(code) & other.term.equals(value)
                 for code, option in own.options
-                if isinstance(option.value, int | float) and option.value % 1 == 0
+                if (value := _equal_integer(option.value)) is not None
             )
-        is_constant = not isinstance(other, StandIn) and is_option(other)
-        return self._equals_constant(other) if is_constant else None
+        if issubclass(type(other), StandIn):
+            return None
+        if own.may_be_text and isinstance(other, UserString):
+            self.refuse()
+        return self._equals_constant(other)
 
     def _equals_constant(self, value: object) -> Sym:
         require_plain_operators(value, EQUALITY)
@@ -340,10 +340,8 @@ class Choice(StandIn):
             if is_equal and type(other) is str and self.one_of.may_be_text:
                 RUN.answers[TextCode(self.one_of.code), "value"] = other
             return is_equal
-        if issubclass(type(other), StandIn) and other.__class__ in (
-            str,
-            bytes,
-        ):  # it was encoded or built
+        kind = other.__class__
+        if kind is str or any(isinstance(it.value, kind) for _, it in self.one_of.options):
             return bool(self._operand() == other)
         return NotImplemented
 
@@ -379,7 +377,18 @@ class Choice(StandIn):
         return RUN.models.called(self._operand(), *arguments, **keywords)
 
 
+def _equal_integer(value: Any) -> int | None:
+    """The integer that a constant equals, if there is one."""
+    if not isinstance(value, numbers.Number):
+        return None
+    if not isinstance(value, int | float):
+        Unknown().refuse()
+    return int(value) if value % 1 == 0 else None
+
+
 def _forwarded(name: str) -> Callable[..., Any]:
+    if name == "mod":  # a string is a format
+        return lambda self, other: RUN.models.remainder(self._operand(), other)
     function = getattr(operator, f"__{name}__")
     return lambda self, *others: real_call(function, self._operand(), *others)
 
@@ -389,9 +398,15 @@ def _reflected(name: str) -> Callable[..., Any]:
     return lambda self, other: real_call(function, other, self._operand())
 
 
+def _rounded(name: str) -> Callable[..., Any]:
+    function = round if name == "round" else getattr(math, name)
+    return lambda self, *digits: RUN.models.called(function, self._operand(), *digits)
+
+
 define(Choice, (*_OPERATORS, *ORDERINGS, "getitem", "contains"), _forwarded)
 define(Choice, ("neg", "pos", "invert", "abs", "index"), _forwarded)
 define(Choice, _REFLECTED, _reflected)
+define(Choice, ("floor", "ceil", "trunc", "round"), _rounded)
 
 
 def decided(value: Any) -> Any:

@@ -4,8 +4,6 @@ import math
 import operator
 from collections.abc import Callable
 from dataclasses import replace
-from enum import Flag
-from functools import partial
 from typing import Any, NoReturn
 
 from model_check.proof.symbolic.domains import (
@@ -22,7 +20,6 @@ from model_check.proof.symbolic.lengths import length_of
 from model_check.proof.symbolic.operands import (
     arguments_of,
     domain,
-    identity,
     is_like_a_scalar,
     is_scalar,
     is_within,
@@ -37,7 +34,7 @@ from model_check.proof.symbolic.operands import (
 )
 from model_check.proof.symbolic.own_operators import ARITHMETIC, BITWISE
 from model_check.proof.symbolic.scalars import Number
-from model_check.proof.symbolic.stand_ins import SMALL_COUNTS, Unknown, define, remembered
+from model_check.proof.symbolic.stand_ins import SMALL_COUNTS, Unknown, define
 from model_check.proof.symbolic.unknown_times import of_times
 
 _MOST_REPEATS = 10**6
@@ -48,8 +45,6 @@ _DIGITS = (19, 38, 300, 640)
 def computed(name: str, first: Any, second: Any) -> Any:
     """The result of a binary operator."""
     function = getattr(operator, f"__{name}__")
-    if name in BITWISE and any(isinstance(each, Flag) for each in (first, second)):
-        refuse()  # the result is a flag
     left, right = operand(first), operand(second)
     if Unknown not in (type(left), type(right)):
         return real_call(function, left, right)
@@ -73,7 +68,7 @@ def computed(name: str, first: Any, second: Any) -> Any:
         found = Domain(kinds, is_ascii=domain(left).is_ascii and domain(right).is_ascii)
     else:
         found = of_times(name, narrowed(left), narrowed(right), kinds)
-    return remembered((name, identity((left, right))), partial(Unknown.of, found))
+    return result_of(name, (left, right), found)
 
 
 def _of_numbers(name: str, left: Any, right: Any, kinds: frozenset[type]) -> Domain:
@@ -165,7 +160,7 @@ def _signed(name: str, value: Unknown) -> Any:
         reject(function, (own,))
     usual_results(function, (own,))
     found = replace(own.domain, bound=own.domain.bound + (name == "invert"))
-    return remembered((name, own.identity), partial(Unknown.of, found))
+    return result_of(name, (own,), found)
 
 
 def converted(function: Callable[..., Any], value: Any, *others: Any) -> Any:

@@ -95,7 +95,7 @@ def _numbers_around(within: Domain, constants: list[float]) -> Iterable[float]:
             with suppress(OverflowError):
                 sides = (-math.inf, constant, math.inf)
                 numbers += (math.nextafter(constant, side) for side in sides)
-    if float in within.kinds and math.isinf(within.bound):
+    if within.may_be_nan:
         return [*numbers, math.inf, -math.inf, math.nan]
     bound = math.inf if int in within.kinds else within.bound  # that of a count is only assumed
     return [each for each in numbers if abs(each) <= bound] + [bound, -bound] * (bound < math.inf)
@@ -104,9 +104,7 @@ def _numbers_around(within: Domain, constants: list[float]) -> Iterable[float]:
 def _related(name: str, left: Unknown, right: Any) -> bool:
     """A comparison that agrees with the earlier ones of the same two values."""
     one, other = identity(left), identity(right)
-    may_be_nan = any(
-        float in it.kinds and math.isinf(it.bound) for it in map(domain, (left, right))
-    )
+    may_be_nan = domain(left).may_be_nan or domain(right).may_be_nan
     cases = _RELATIONS if may_be_nan else _RELATIONS[:-1]
     if one == other:
         cases = cases[1::2]

@@ -1,10 +1,9 @@
 """The stand-in for a container whose content is not followed, such as the dict of a state machine.
 
-It knows the domains of its keys and its values, which grow with what is put into it. What a path
-has learnt of its content holds until it changes.
+It knows the domains of its keys and its values, which grow with what is put into it. A path's
+answers about its content hold until it changes.
 """
 
-import math
 from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import Callable
 from dataclasses import replace
@@ -51,8 +50,7 @@ def _key(value: Any) -> Any:
     if type(value) is tuple:
         return tuple(map(_key, value))
     key = operand(value)
-    may_be_nan = float in domain(key).kinds and math.isinf(domain(key).bound)
-    return key if is_scalar(key) and not may_be_nan else refuse()
+    return key if is_scalar(key) and not domain(key).may_be_nan else refuse()
 
 
 class UnknownContainer(UnknownStore, made_as="unknown"):
@@ -364,6 +362,10 @@ class View(StandIn):
     def __init__(self, owner: UnknownContainer, part: str) -> None:
         self.owner = owner
         self.part = part
+
+    @property  # type: ignore[misc]
+    def __class__(self) -> type:
+        return type(getattr(self.owner.__class__(), self.part)())
 
     def description(self) -> NoReturn:
         """Refuse to be kept: it would not show later changes."""

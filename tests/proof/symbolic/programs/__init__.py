@@ -13,8 +13,9 @@ fails for each model that none of them uses.
 import sys
 
 FOLLOWED = ("scalars", "lists", "loops", "objects", "texts", "subsets", "orders", "guarded")
-FOLLOWED += ("evaluation_order",)
+FOLLOWED += ("evaluation_order", "mixed_classes")
 REFUSED = ("refused", "hidden_state", "refused_values", "refused_imitations")
+REFUSED += ("refused_texts",)
 DRAWN = ("of_sequences", "of_mappings", "of_iterators", "of_functions", "of_objects")
 DRAWN += ("of_environment",)
 DRAWN += ("unknowns", "unknown_containers", "codecs", "wide")
