@@ -13,6 +13,7 @@ import typing
 from abc import ABCMeta
 from collections import OrderedDict, defaultdict, deque
 from collections.abc import Callable, Iterator
+from enum import Enum
 from functools import partial
 from traceback import walk_stack
 from typing import Any, NoReturn
@@ -32,8 +33,10 @@ from model_check.proof.symbolic.iteration import (
     range_of,
     require_restorable,
 )
-from model_check.proof.symbolic.lists import SymbolicList, sequence
+from model_check.proof.symbolic.keys import MISSING
+from model_check.proof.symbolic.lists import SymbolicList, none_decided, sequence
 from model_check.proof.symbolic.objects import (
+    Model,
     assembled,
     blank,
     contents,
@@ -42,7 +45,12 @@ from model_check.proof.symbolic.objects import (
     is_value_kind,
 )
 from model_check.proof.symbolic.operands import with_class
-from model_check.proof.symbolic.operations import is_stand_in
+from model_check.proof.symbolic.operations import (
+    has_member,
+    is_imitated_method,
+    is_imitation,
+    is_stand_in,
+)
 from model_check.proof.symbolic.orders import require_order
 from model_check.proof.symbolic.scalars import Choice, decided, machine_integer, number, term_from
 from model_check.proof.symbolic.stand_ins import Store, Unknown
@@ -56,6 +64,8 @@ from model_check.proof.symbolic.unknown_containers import (
 )
 from model_check.proof.symbolic.unknown_methods import size_of
 from model_check.proof.symbolic.unordered_lists import UnorderedList, in_one_order
+
+_NO_DEFAULT = object()
 
 
 def _length(value: Any) -> Any:
@@ -84,14 +94,15 @@ def _integer(value: Any = 0, *base: Any) -> Any:
         return number(term)
     if type(value) is Choice:
         value = value.decided()
-    if not base and (inner := encodings.decoded(value, REPR)) and isinstance(inner[0], int):
+    if not base and (inner := encodings.decoded(value, REPR)) and inner[0].__class__ is int:
         return inner[0]
     if not is_stand_in(value):
         return real_call(int, value, *base)
     return converted(int, value, *base)
 
 
-def _rounding(function: Callable[..., Any], value: Any, *digits: Any) -> Any:
+def _rounding(function: Callable[..., Any], /, *arguments: Any) -> Any:
+    value, *digits = map(none_decided, arguments)
     if type(value) is Unknown:
         return converted(function, value, *digits)
     return real_call(function, value, *digits)
@@ -99,8 +110,10 @@ def _rounding(function: Callable[..., Any], value: Any, *digits: Any) -> Any:
 
 def _is_instance(value: Any, kinds: Any, /) -> bool:
     kinds = decided(kinds)
-    if _is_imitation(value) and any(map(_looks_at_instances, _classes_in(kinds))):
-        value.refuse()
+    if is_imitation(value) and any(map(_has_own_test, _classes_in(kinds))):
+        RUN.refuse("`isinstance` of an unknown with this class", "Ask for a plain class.")
+    if is_imitated_method(value) and not {*_classes_in(kinds)}.isdisjoint(_FUNCTIONS):
+        _refuse_class()
     if type(value) is Choice:
         is_text = isinstance("", kinds)
         holds = value.satisfies(lambda it: isinstance(it, kinds), term_of(is_text))
@@ -108,9 +121,10 @@ def _is_instance(value: Any, kinds: Any, /) -> bool:
     if type(value) is Unknown and value.kind is None:
         return _is_instance(with_class(value), kinds)
     if type(value) is Generated:
+        is_vague = any(issubclass(it, Iterator) and it is not Iterator for it in _classes_in(kinds))
         answers = {isinstance(each, kinds) for each in _ITERATORS}
-        return answers.pop() if len(answers) == 1 else _refuse_class_of_iterator()
-    if _is_imitation(value):
+        return _refuse_class() if is_vague or len(answers) > 1 else answers.pop()
+    if is_imitation(value):
         return issubclass(value.__class__, kinds)
     return real_call(isinstance, value, kinds)
 
@@ -120,10 +134,14 @@ _ITERATORS: tuple[object, ...] = (
     *(enumerate(()), reversed(()), itertools.chain(), itertools.islice((), 0)),
 )
 """Some of the real values that a `Generated` may stand for."""
+_FUNCTIONS = (types.BuiltinMethodType, types.FunctionType, types.MethodType, partial)
 
 
-def _refuse_class_of_iterator() -> NoReturn:
-    RUN.refuse("a question for the class of an iterator", "Ask whether it is an `Iterator`.")
+def _refuse_class() -> NoReturn:
+    RUN.refuse(
+        "a question for the class of an iterator, or of a container's method",
+        "Ask whether it is an `Iterator`, or `callable`.",
+    )
 
 
 def _classes_in(kinds: Any) -> list[Any]:
@@ -131,37 +149,34 @@ def _classes_in(kinds: Any) -> list[Any]:
     return [kind for part in parts for kind in _classes_in(part)] if parts else [kinds]
 
 
-def _looks_at_instances(kind: Any) -> bool:
-    """Whether `isinstance` may depend on more than the class of a value."""
-    test: object = type(kind).__instancecheck__
-    return test not in (type.__instancecheck__, ABCMeta.__instancecheck__)
-
-
-def _is_imitation(value: object) -> bool:
-    """Whether a value only passes for one of its ``__class__``."""
-    return type(value).__module__.startswith(f"{__package__}.")
+def _has_own_test(kind: Any) -> bool:
+    """Whether `isinstance` of a value may differ from `issubclass` of its class."""
+    tests: object = type(kind).__instancecheck__, type(kind).__subclasscheck__
+    return tests not in [(it.__instancecheck__, it.__subclasscheck__) for it in (type, ABCMeta)]
 
 
 def _type(value: Any, *others: Any) -> Any:
     if others:
         Unknown().refuse()
     value = with_class(value)
-    if type(value) is Generated:
-        _refuse_class_of_iterator()
-    return value.__class__ if _is_imitation(value) else type(value)
+    if type(value) is Generated or is_imitated_method(value):
+        _refuse_class()
+    return value.__class__ if is_imitation(value) else type(value)
 
 
-def _get_attribute(thing: Any, name: Any, *default: Any) -> Any:
+def _get_attribute(thing: Any, name: Any, default: Any = _NO_DEFAULT, /) -> Any:
     name = decided(name)
+    if name == "__class__" and is_imitation(thing):
+        return _type(thing)
     if name == "__dict__":
         return operations.attributes(thing)
-    if not default:
+    if default is _NO_DEFAULT:
         return operations.attribute(thing, name)
     try:
         return operations.attribute(thing, name)
     except AttributeError as error:
         require_genuine(error)
-        return default[0]
+        return default
 
 
 def _is_callable(value: Any) -> bool:
@@ -174,9 +189,15 @@ def _is_callable(value: Any) -> bool:
 def _has_attribute(thing: Any, name: Any) -> bool:
     thing = with_class(thing)
     thing = thing.decided() if type(thing) is Choice else thing
-    if is_stand_in(thing) or (_is_imitation(thing) and hasattr(thing, decided(name))):
-        return hasattr(thing.__class__, decided(name))
-    return _get_attribute(thing, name, operations.MISSING) is not operations.MISSING
+    name = decided(name)
+    if not is_imitation(thing) or type(name) is not str:
+        return _get_attribute(thing, name, MISSING) is not MISSING
+    if type(thing) is Generated:
+        return name in ("__iter__", "__next__") or _refuse_class()
+    is_found = has_member(thing.__class__, name)
+    if not is_found and issubclass(type(thing), Model) and not name.startswith("__"):
+        return hasattr(operations.attribute(thing, name), "__class__")  # its constructor may set it
+    return is_found
 
 
 def _changing(function: Callable[..., Any], thing: Any, name: Any, *value: Any) -> None:
@@ -193,6 +214,7 @@ def _to_sequence(kind: type, values: Any = (), /) -> Any:
 
 def _to_deque(iterable: Any = (), maxlen: Any = None) -> Any:
     """A deque with a limit mostly records the latest events, so its content is not followed."""
+    maxlen = none_decided(maxlen)
     if maxlen is not None and machine_integer(maxlen) < 0:
         raise deliberate(ValueError("maxlen must be non-negative"))
     values = _to_sequence(deque, iterable)
@@ -221,12 +243,27 @@ def _to_dict(kind: Any, values: Any = (), /, **keywords: Any) -> Any:
     if kind is dict and not keywords and (subset := undecided(values)) is not None:
         return subset.converted(dict) if subset.kind is dict else subset.refuse()
     values = real(values)
-    is_mapping = not is_stand_in(values) and hasattr(type(values), "keys")
-    result = real_call(kind, values if is_mapping else RUN.models.to_dict(values), **keywords)
+    is_dict = issubclass(type(values), dict) and not is_rewritten(type(values).__iter__)
+    if not is_dict and type(values) is not types.MappingProxyType:
+        values = RUN.models.to_dict(_pairs_in(kind, values))
+    result = real_call(kind, values, **keywords)
     return require_order(result) if kind is OrderedDict else result  # ``==`` shows its order
 
 
+def _pairs_in(kind: type, values: Any) -> Any:
+    """The items that the constructor of a dict finds in a mapping, or in any other iterable."""
+    if is_stand_in(values) or type(values) is Generated:
+        return values
+    is_dynamic = hasattr(type(values), "__getattr__") and not is_imitation(values)
+    if not is_dynamic and _has_attribute(values, "keys"):
+        return RUN.models.items_by_keys(values)
+    if is_dynamic or (kind is OrderedDict and _has_attribute(values, "items")):
+        RUN.refuse(f"a {kind.__name__} of this object", "Pass a dict, or a list of pairs.")
+    return values
+
+
 def _default_dict(factory: Any = None, /, *values: Any, **keywords: Any) -> Any:
+    factory = none_decided(factory)
     if factory is not None and not _is_callable(factory):
         raise deliberate(TypeError("first argument must be callable or None"))
     own = None if factory is None else partial(RUN.models.called, factory)
@@ -234,20 +271,19 @@ def _default_dict(factory: Any = None, /, *values: Any, **keywords: Any) -> Any:
 
 
 def _iterator(values: Any, /) -> Any:
+    method = getattr(type(values), "__iter__", None)
+    if is_rewritten(method) and not issubclass(type(values), Model):
+        source = RUN.models.called(method, values)  # the code may hold this iterator elsewhere
+        if not hasattr(type(source), "__next__"):
+            raise deliberate(TypeError("iter() returned a non-iterator"))
+        return source
     source = opened(values)
-    if (
-        isinstance(values, Iterator)
-        and type(values) is not types.GeneratorType
-        and source is not values
-    ):
-        RUN.refuse("`iter` of an iterator of your own", "Call `next` on it, or loop over it.")
-    is_iterator = hasattr(type(source), "__next__")
-    return source if is_iterator else RUN.models.generated(source)
+    return source if hasattr(type(source), "__next__") else RUN.models.generated(source)
 
 
-def _next(iterator: Any, default: Any = operations.MISSING, /) -> Any:
+def _next(iterator: Any, default: Any = MISSING, /) -> Any:
     iterator = as_generated(iterator)
-    defaults = () if default is operations.MISSING else (default,)
+    defaults = () if default is MISSING else (default,)
     if type(iterator) is Generated:
         return RUN.models.next_of(iterator, *defaults)
     if contents(iterator) is None:
@@ -300,8 +336,13 @@ def _on_classes(function: Callable[..., Any], /, *values: Any) -> Any:
 
 
 def _shallow_copy(value: Any) -> Any:
+    if issubclass(type(value), (Store, indexed_dict())):
+        return value.copy() if hasattr(value, "copy") else value
+    value = with_class(none_decided(value))
     if is_stand_in(value):
-        return value.copy() if issubclass(type(value), Store) and hasattr(value, "copy") else value
+        return value
+    if isinstance(value, Enum):
+        copies.require_no_method(type(value), ("__copy__",))
     found = contents(value)
     if isinstance(value, types.FunctionType | types.BuiltinFunctionType | type):
         return value

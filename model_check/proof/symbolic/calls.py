@@ -35,15 +35,14 @@ from model_check.proof.symbolic.errors import deliberate, real_call
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.heap import copy_described, is_constant
 from model_check.proof.symbolic.iteration import PRODUCER, as_generated
+from model_check.proof.symbolic.keys import MISSING, key_among
 from model_check.proof.symbolic.lists import sequence
 from model_check.proof.symbolic.objects import is_constructor, is_generated, is_transparent
 from model_check.proof.symbolic.operations import (
-    MISSING,
     attribute,
     attributes,
     is_stand_in,
     item,
-    key_among,
     require_changeable,
     wrapped,
 )

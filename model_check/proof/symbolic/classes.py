@@ -12,8 +12,8 @@ from types import FunctionType
 from typing import Any
 
 from model_check.proof.symbolic.execution import RUN
+from model_check.proof.symbolic.identities import identical
 from model_check.proof.symbolic.objects import is_generated, once_per_class
-from model_check.proof.symbolic.operations import identical
 
 
 def is_rewritten(function: Any) -> bool:

@@ -51,7 +51,7 @@ COPY_METHODS = (
     *("__setstate__", "__new__", "__getattr__", "__getattribute__", "__setattr__"),
 )
 """The methods that Python may call to copy or to pickle an instance."""
-DICT_METHODS = ("__iter__", "__setitem__", "__init__", "items")
+DICT_METHODS = ("__iter__", "__setitem__", "__init__", "items", "update")
 """Those that it may call besides, for a dict."""
 LITERALS = frozenset({NoneType, *NUMBERS, *TEXTS})
 _CONSTRUCTING = (
@@ -208,7 +208,11 @@ def _with_fields_as(kind: type, value: Description) -> Description:
     if isinstance(value, Compound) and dataclasses.is_dataclass(own):
         names = tuple(each.name for each in dataclasses.fields(own))
         parts = dict(zip(value.keys, value.parts, strict=True))
-        if not parts.keys() >= {*names}:
+        members = (inspect.getattr_static(own, name, None) for name in names)
+        is_computed = any(
+            inspect.isdatadescriptor(it) and not inspect.ismemberdescriptor(it) for it in members
+        )
+        if is_computed or not parts.keys() >= {*names}:
             RUN.refuse("a dataclass that computes one of its fields", "Build the dict by hand.")
         converted = tuple(convert(parts[name]) for name in names)
         return Compound(kind, names if kind is dict else (), converted)

@@ -13,6 +13,7 @@ from model_check.proof.symbolic.class_patterns import require_plain_patterns
 from model_check.proof.symbolic.classes import prepare_class
 from model_check.proof.symbolic.errors import accepted, real_call
 from model_check.proof.symbolic.execution import MOST_STATEMENTS, RUN, Place
+from model_check.proof.symbolic.identities import identical
 from model_check.proof.symbolic.intermediates import noted
 from model_check.proof.symbolic.iteration import (
     Body,
@@ -29,7 +30,6 @@ from model_check.proof.symbolic.objects import is_transparent
 from model_check.proof.symbolic.operations import (
     attribute,
     attributes,
-    identical,
     in_place,
     is_in,
     is_stand_in,

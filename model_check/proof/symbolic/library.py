@@ -38,7 +38,7 @@ from collections.abc import Callable
 from functools import cache, partial
 from typing import Any
 
-from model_check.proof.symbolic import copies, encodings, methods, operations, texts
+from model_check.proof.symbolic import copies, encodings, methods, texts
 from model_check.proof.symbolic.built_ins import built_in_models
 from model_check.proof.symbolic.encodings import Encoded
 from model_check.proof.symbolic.environment import environment_models
@@ -46,6 +46,7 @@ from model_check.proof.symbolic.errors import deliberate, real_call
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.heap import built, copy_described, is_constant
 from model_check.proof.symbolic.iteration import Generated, as_generated, require_restorable
+from model_check.proof.symbolic.keys import MISSING
 from model_check.proof.symbolic.lists import SymbolicList
 from model_check.proof.symbolic.loggers import logger_models, show_silently
 from model_check.proof.symbolic.objects import contents
@@ -77,7 +78,7 @@ def on_known_values(function: Callable[..., Any], *arguments: Any, **keywords: A
     for each in given:
         require_restorable(require_order(each))
     plain = [_as_plain(each) for each in given]
-    if any(each is operations.MISSING for each in plain) or not is_constant((*keywords.values(),)):
+    if any(each is MISSING for each in plain) or not is_constant((*keywords.values(),)):
         return of_unknowns(function, *given, **keywords)
     result = real_call(function, *plain, **keywords)
     is_immutable = is_constant(result) or type(result) in (re.Pattern, re.Match)
@@ -92,7 +93,7 @@ def _as_plain(value: Any) -> Any:
     if type(elements) in (list, set) and all(map(is_constant, elements)):
         return elements
     is_shared_data = id(value) in RUN.shared and not callable(value)
-    return value if is_constant(value) or is_shared_data else operations.MISSING
+    return value if is_constant(value) or is_shared_data else MISSING
 
 
 def _as_symbolic(result: Any) -> Any:

@@ -9,14 +9,15 @@ from collections import deque
 from collections.abc import Iterator, MutableSequence
 from typing import Any
 
-from model_check.proof.interpreter.terms import ONE, ZERO, Sym, weighted_sum
+from model_check.proof.interpreter.terms import ONE, ZERO, Sym, term_of, weighted_sum
 from model_check.proof.symbolic.arithmetic import greater, lesser
 from model_check.proof.symbolic.descriptions import AnyOrder, Rows, with_terms
 from model_check.proof.symbolic.errors import deliberate, real_call
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.formulas import POSITION, at, within
 from model_check.proof.symbolic.heap import as_rows, copy_described, element_of, items_of
-from model_check.proof.symbolic.own_operators import ORDERINGS
+from model_check.proof.symbolic.keys import require_plain_elements
+from model_check.proof.symbolic.own_operators import ORDERINGS, require_plain_operators
 from model_check.proof.symbolic.sameness import equality
 from model_check.proof.symbolic.scalars import Choice, index_term, machine_integer, number
 from model_check.proof.symbolic.stand_ins import ListStore, StandIn, define
@@ -28,6 +29,17 @@ def sequence(items: list[Any], kind: type = list) -> Any:
     if kind is tuple and not any(type(each) in (Rows, AnyOrder) for each in items):
         return tuple(items)
     return SymbolicList(items, kind)
+
+
+def plain_slice(key: slice) -> slice:
+    """A slice in which no `Choice` hides None."""
+    parts = key.start, key.stop, key.step
+    return slice(*map(none_decided, parts)) if Choice in map(type, parts) else key
+
+
+def none_decided(value: Any) -> Any:
+    """A value for code that is not rewritten, and may test it with ``is None``."""
+    return value.decided() if type(value) is Choice else value
 
 
 def _length(item: object) -> Sym:
@@ -87,7 +99,7 @@ class SymbolicList(ListStore, made_as="list"):
     def __getitem__(self, key: Any) -> Any:
         if type(key) is slice:
             self._require_slices()
-            return sequence(self._sliced(key), self.kind)
+            return sequence(self._sliced(plain_slice(key)), self.kind)
         if type(key) is int and self.is_known:
             return real_call(operator.getitem, self.items, key)
         position = self._position(key)
@@ -121,7 +133,6 @@ class SymbolicList(ListStore, made_as="list"):
         return position
 
     def _bound(self, value: object, otherwise: Sym) -> Sym:
-        value = value.decided() if type(value) is Choice else value
         if value is None:
             return otherwise
         index = index_term(value)
@@ -130,7 +141,8 @@ class SymbolicList(ListStore, made_as="list"):
         return lesser(self.length, index)
 
     def _bounds(self, key: slice) -> tuple[Sym, Sym]:
-        if key.step is not None and index_term(key.step) is not ONE:
+        key = plain_slice(key)
+        if _step(key) is not ONE:
             self.refuse()
         start = self._bound(key.start, ZERO)
         if key.stop is None:
@@ -140,7 +152,7 @@ class SymbolicList(ListStore, made_as="list"):
     def _sliced(self, key: slice) -> list[Any]:
         if self.is_known and not _has_unknown(key):
             return self.items[key]
-        if key.start is None and key.stop is None and key.step == -1:
+        if key.start is None and key.stop is None and _step(key) is term_of(-1):
             return [_reversed(each) for each in reversed(self.items)]
         return self._between(*self._bounds(key))
 
@@ -160,6 +172,8 @@ class SymbolicList(ListStore, made_as="list"):
         is_alike = isinstance(other, self.kind) and (
             type(other) is SymbolicList or not issubclass(type(other), StandIn)
         )
+        if is_alike and type(other) is deque and other.maxlen is not None:
+            self.refuse()
         return items_of(other) if is_alike else None
 
     def _addend(self, other: object) -> list[Any] | None:
@@ -185,6 +199,8 @@ class SymbolicList(ListStore, made_as="list"):
         items = self._other(other)
         if items is None:
             return NotImplemented
+        if type(other) is not SymbolicList:  # Python may have swapped the operands
+            require_plain_elements(items)
         theirs = SymbolicList(items, self.kind)
         if self.is_known and theirs.is_known:
             return real_call(getattr(operator, name), self.items, items)
@@ -241,6 +257,7 @@ class SymbolicList(ListStore, made_as="list"):
     def __iadd__(self, other: object) -> Any:
         if self.kind is tuple:
             return self + other
+        require_plain_operators(other)  # Python asks its ``__radd__`` first
         self.extend(other)
         return self
 
@@ -307,6 +324,10 @@ class SymbolicList(ListStore, made_as="list"):
         raise deliberate(AttributeError(f"{self.kind.__name__!r} object has no attribute {name!r}"))
 
     __hash__ = StandIn.__hash__
+
+
+def _step(key: slice) -> Sym:
+    return ONE if key.step is None else index_term(key.step)
 
 
 def _has_unknown(key: slice) -> bool:

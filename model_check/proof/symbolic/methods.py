@@ -21,13 +21,8 @@ from typing import Any
 from model_check.proof.symbolic.errors import deliberate, real_call
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.iteration import Generated, as_generated, require_restorable
-from model_check.proof.symbolic.operations import (
-    MISSING,
-    is_known_key,
-    key_among,
-    require_changeable,
-    wrapped,
-)
+from model_check.proof.symbolic.keys import MISSING, is_known_key, key_among
+from model_check.proof.symbolic.operations import require_changeable, wrapped
 from model_check.proof.symbolic.orders import require_order
 from model_check.proof.symbolic.stand_ins import MUTATING_METHODS
 from model_check.proof.symbolic.subsets import real

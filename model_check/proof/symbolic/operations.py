@@ -6,31 +6,20 @@
 import builtins
 import dis
 import operator
+import os
 import sys
-from collections import defaultdict, deque
-from collections.abc import Mapping, Set
-from datetime import datetime
+from collections import OrderedDict, defaultdict, deque
 from functools import cache, partial
 from traceback import walk_stack
-from types import CodeType, FunctionType, GeneratorType, MethodType
-from typing import Any, NoReturn
+from types import CodeType, FunctionType, GeneratorType, MappingProxyType, MethodType
+from typing import Any
 
 from model_check.proof.interpreter.terms import disjunction
-from model_check.proof.symbolic.arithmetic import note_threshold
-from model_check.proof.symbolic.descriptions import (
-    ATOMS,
-    AnyOrder,
-    Compound,
-    Constant,
-    OneOf,
-    Rows,
-    within_description,
-)
-from model_check.proof.symbolic.domains import CONTAINERS, AnyObject
+from model_check.proof.symbolic.domains import CONTAINERS
 from model_check.proof.symbolic.encodings import Encoded
 from model_check.proof.symbolic.errors import deliberate, has_real_attribute, real_call
 from model_check.proof.symbolic.execution import RUN
-from model_check.proof.symbolic.heap import copy_described, is_constant
+from model_check.proof.symbolic.heap import is_constant
 from model_check.proof.symbolic.iteration import (
     Generated,
     SymbolicRange,
@@ -38,41 +27,35 @@ from model_check.proof.symbolic.iteration import (
     as_symbolic,
     require_restorable,
 )
-from model_check.proof.symbolic.lists import SymbolicList
-from model_check.proof.symbolic.objects import (
-    CONSTRUCTORS,
-    Model,
-    contents,
-    is_transparent,
-    is_value_kind,
+from model_check.proof.symbolic.keys import (
+    MISSING,
+    is_known_key,
+    key_among,
+    keys_of,
+    require_plain_keys,
 )
-from model_check.proof.symbolic.operands import identity, narrowed
-from model_check.proof.symbolic.orders import require_order
-from model_check.proof.symbolic.own_operators import (
-    EQUALITY,
-    require_plain_class,
-    require_plain_operators,
-)
-from model_check.proof.symbolic.sameness import may_be_same
-from model_check.proof.symbolic.scalars import (
-    Choice,
-    Number,
-    decided,
-    index_term,
-    machine_integer,
-    number,
-)
-from model_check.proof.symbolic.stand_ins import ListStore, StandIn, Store, Unknown, remembered
+from model_check.proof.symbolic.lists import SymbolicList, plain_slice
+from model_check.proof.symbolic.objects import CONSTRUCTORS, Model, is_transparent, is_value_kind
+from model_check.proof.symbolic.orders import container_of, require_order
+from model_check.proof.symbolic.scalars import Choice, Number, decided, machine_integer, number
+from model_check.proof.symbolic.stand_ins import StandIn, Store, Unknown
 from model_check.proof.symbolic.subsets import SymbolicSubset, real, undecided
 from model_check.proof.symbolic.unknown_containers import UnknownContainer, View
 from model_check.proof.symbolic.unknown_methods import contains, element
 from model_check.proof.symbolic.unordered_lists import UnorderedList
 
-MISSING = object()
 _OF_THE_INTERPRETER = frozenset(
     {"__closure__", "__code__", "__globals__", "__func__", "gi_frame", "tb_frame", "loggerDict"}
+    | {"__hash__"}
 )
 """The attributes that lead to rewritten code, or to state that no description has."""
+_OF_CLASSES = ("__class__", "__name__", "__qualname__")
+_OF_CONTAINERS = ("__contains__", "__delitem__", "__getitem__", "__len__", "__setitem__")
+_OF_OBJECTS = ("__enter__", "__exit__", "__iter__", "__next__", "__reversed__")
+"""The special methods that give the same result as the real ones if they are called by name."""
+_OWN_FOLDER = os.path.dirname(__file__)
+_PACKAGE = f"{__package__}."
+_KEYS: type = type({}.keys())
 _OF_MODELS = f"{__package__}.python_"
 _ERRORS = [it for it in vars(builtins).values() if type(it) is type and issubclass(it, Exception)]
 _HOOKED = frozenset(
@@ -80,10 +63,9 @@ _HOOKED = frozenset(
     | {"colno", "doc", "pos", "default_factory", "first", "gap", "gap_end", "members", "rows"}
     | {"_ahead", "_mapping", "_part", "is_exhausted", "producer", "stays_exhausted"}
     | {"_exceptions", "_flag", "_holds", "_is_free", "_real", "_step", "_value", "_values"}
+    | {"_abc_impl", "_distinct", "_elements", "_pairs", "_refuse", "_require_size", "_whole"}
 )
 """The other attributes that `attribute` checks: those of exceptions, and of the models."""
-_CACHED_INTEGERS = range(-5, 257)
-"""Equal integers in this range are the same object. Of others, Python promises nothing."""
 
 
 def is_stand_in(value: object) -> bool:
@@ -91,86 +73,21 @@ def is_stand_in(value: object) -> bool:
     return issubclass(type(value), StandIn)
 
 
+def is_imitation(value: object) -> bool:
+    """Whether a value is a stand-in or a model, and only passes for one of its ``__class__``."""
+    return type(value).__module__.startswith(_PACKAGE)
+
+
+def is_imitated_method(value: Any) -> bool:
+    """Whether a value takes the place of a method that is written in C."""
+    value = value.func if type(value) is partial else value
+    value = value.__func__ if type(value) is MethodType else value
+    return type(value) is FunctionType and value.__code__.co_filename.startswith(_OWN_FOLDER)
+
+
 def wrapped(value: Any) -> Any:
     """A value that a library has returned, with a stand-in in place of a new list."""
     return SymbolicList(value) if type(value) is list and id(value) not in RUN.shared else value
-
-
-def identical(first: Any, second: Any) -> bool:
-    """The operator ``is``."""
-    if type(first) is Choice:
-        return _is_choice(first, second)
-    if type(second) is Choice:
-        return _is_choice(second, first)
-    kinds = type(first), type(second)
-    if Unknown in kinds or Encoded in kinds:
-        return _is_unknown(first, second)
-    if kinds[0] is kinds[1] and kinds[0] in (str, bytes, float) and first == second:
-        _refuse_identity()
-    if all(kind in (int, Number) for kind in kinds):
-        is_cached = any(type(it) is int and it in _CACHED_INTEGERS for it in (first, second))
-        if not is_cached:
-            note_threshold(index_term(first) - _CACHED_INTEGERS.stop)
-        return bool(first == second) and (is_cached or RUN.guess())
-    if first is second or first.__class__ is not second.__class__:
-        return first is second
-    return _may_be_one(first, second)
-
-
-def _refuse_identity() -> NoReturn:
-    """Refuse ``is`` on equal strings or floats. A copy, or a decoded one, is another object."""
-    RUN.refuse("`is` on two strings or numbers that may be equal", "Compare them with `==`.")
-
-
-def _is_unknown(first: Any, second: Any) -> bool:
-    """The operator ``is``, if one of the values is not followed."""
-    own, other = (first, second) if type(first) in (Unknown, Encoded) else (second, first)
-    values = own.as_unknown().domain
-    if not values.is_typed:
-        if own is other:
-            return True
-        if type(other) is object and AnyObject not in values.kinds:  # plain data is no sentinel
-            return False
-        return remembered(("is", own.identity, identity(other)), RUN.guess)
-    if type(other) is Unknown and not other.domain.is_typed:
-        return _is_unknown(other, own)
-    if not any(issubclass(other.__class__, each) for each in (Unknown, *values.kinds, datetime)):
-        return False
-    own, other = narrowed(own), narrowed(other)
-    if Unknown not in (type(own), type(other)):
-        return identical(own, other)
-    if own is other or (own.__class__ is other.__class__ and own == other):
-        _refuse_identity()
-    return False
-
-
-def _is_choice(own: Choice, other: Any) -> bool:
-    if type(other) in (Choice, Number, Unknown, Encoded, str, bytes, int, float):
-        value = own.decided()
-        if type(value) is not Choice:
-            return identical(value, other)
-        if type(other) in (Unknown, Encoded):
-            return _is_unknown(other, value)
-        return other.__class__ is str and value == other and _refuse_identity()
-    return RUN.decide(own.satisfies(lambda option: option is other))
-
-
-def _may_be_one(first: Any, second: Any) -> bool:
-    """Whether two objects of one class stand for the same object. The symbolic run does not keep
-    the identity of value objects, nor of the elements of a list of unknown length."""
-    found = contents(first)
-    is_frozen = id(first) in RUN.frozen or id(second) in RUN.frozen
-    if UnknownContainer in (type(first), type(second)):
-        return (is_frozen or first.__class__ in (tuple, frozenset)) and RUN.guess()
-    if first.__class__ in (frozenset, range) and {type(first), type(second)} != {first.__class__}:
-        RUN.refuse(f"`is` on a {first.__class__.__name__}", "Compare with `==`.")
-    if type(first) is MethodType and first == second:
-        RUN.refuse("`is` on two methods", "Compare them with `==`.")
-    is_function = type(first) in (FunctionType, MethodType, partial)
-    if found is None or is_function or not (is_frozen or is_value_kind(found.kind)):
-        return False
-    one, other = copy_described(first), copy_described(second)
-    return RUN.decide(may_be_same(one, other)) and RUN.guess()
 
 
 def attribute(thing: Any, name: str) -> Any:
@@ -217,10 +134,20 @@ def _require_like_the_real(thing: Any, name: str) -> None:
     """Refuse a special attribute that would show a stand-in, or run a constructor again."""
     if name in CONSTRUCTORS:
         require_changeable(thing)
-    if is_stand_in(thing) and name not in ("__class__", "__name__", "__qualname__"):
-        is_method = callable(getattr(type(thing), name, None))
-        if not (is_method and hasattr(thing.__class__, name)) or name in CONSTRUCTORS:
-            thing.refuse()
+    if is_imitation(thing) and name not in _OF_CLASSES:
+        methods = _OF_CONTAINERS if is_stand_in(thing) else (*_OF_CONTAINERS, *_OF_OBJECTS)
+        is_right = name in methods and all(
+            has_member(it, name) for it in (type(thing), thing.__class__)
+        )
+    else:
+        is_right = not is_imitated_method(thing)
+    if not is_right:
+        RUN.refuse(f"`{name}` of this value", "Use the operator or the built-in function.")
+
+
+def has_member(kind: type, name: str) -> bool:
+    """Whether the instances of a class get an attribute from it. Its metaclass gives them none."""
+    return any(name in vars(base) for base in kind.__mro__)
 
 
 @cache
@@ -234,79 +161,20 @@ def names_of_stand_ins() -> frozenset[str]:
     return _OF_THE_INTERPRETER.union(own, _HOOKED)
 
 
-def is_known_key(value: object) -> bool:
-    """Whether a value can be hashed without deciding anything."""
-    if type(value) is tuple:
-        return all(map(is_known_key, value))
-    return not is_stand_in(value)
-
-
-def _require_hashable(value: Any) -> None:
-    """Refuse a stand-in for which Python may raise TypeError before it compares any key."""
-    if type(value) is tuple:
-        for part in value:
-            _require_hashable(part)
-    elif type(value) is Unknown and not value.domain.is_typed:
-        value.refuse()
-    elif value.__class__ in CONTAINERS or type(value) is UnknownContainer:
-        RUN.refuse(f"a {value.__class__.__name__} as a key", "Use a number or a string.")
-
-
-def require_plain_keys(*values: Any) -> None:
-    """Refuse keys, or parts of them, for which ``==`` may not agree with the hash."""
-    for value in values:
-        kind = type(value)
-        if kind is Rows:
-            for part in within_description(value):
-                _require_plain_part(part)
-        elif kind is AnyOrder or issubclass(kind, ListStore):
-            require_plain_keys(*(value if kind is AnyOrder else value.parts))
-        elif kind is not Number:
-            require_plain_operators(value, EQUALITY)
-            _require_hash_of_compared_fields(kind)
-            has_parts = kind not in ATOMS and not is_stand_in(value) and is_value_kind(kind)
-            if has_parts and not callable(value) and (found := contents(value)):
-                require_plain_keys(*found.keys, *found.values)
-
-
-def _require_plain_part(part: object) -> None:
-    match part:
-        case Constant():
-            require_plain_keys(part.value)
-        case OneOf():
-            require_plain_keys(*(option.value for _, option in part.options))
-        case Compound(kind=type() as kind):
-            require_plain_class(kind, EQUALITY)
-            _require_hash_of_compared_fields(kind)
-        case _:
-            pass
-
-
-def _require_hash_of_compared_fields(kind: type) -> None:
-    if any(it.hash and not it.compare for it in getattr(kind, "__dataclass_fields__", {}).values()):
-        RUN.refuse(f"a {kind.__qualname__} as a key", "Let it hash only fields that it compares.")
-
-
-def key_among(keys: Any, value: object) -> Any:
-    """The key that equals a value, which may have unknowns; `MISSING` if there is none."""
-    _require_hashable(value)
-    require_plain_keys(value, *keys)
-    return next((key for key in keys if key == value), MISSING)
-
-
 def is_in(value: Any, container: Any) -> bool:
     """The operator ``in``."""
-    container = as_generated(container)
+    is_proxy = type(container) is MappingProxyType
+    container = container_of(container) if is_proxy else as_generated(container)
     kind = type(container)
     if kind is range and type(value) is Number:
         return value in as_symbolic(container)
     if kind in (str, bytes) and is_stand_in(value):
         return contains(container, value)
-    is_own = type(getattr(kind, "__contains__", None)) is FunctionType
-    is_hashed = not (is_own or is_stand_in(container)) and isinstance(container, Set | Mapping)
+    is_dict = issubclass(kind, dict) and kind.__contains__ is dict.__contains__
+    is_hashed = is_dict or kind in (set, frozenset, _KEYS)
     may_be_among = (kind is tuple or is_hashed) and type(value) in (Choice, Number)
-    if may_be_among and all(map(is_constant, container)):
-        return _is_among_constants(value, container)
+    if may_be_among and all(map(is_constant, keys_of(container))):
+        return _is_among_constants(value, keys_of(container))
     if is_hashed and not is_known_key(value) and kind in (*CONTAINERS, frozenset):
         return key_among(container, value) is not MISSING
     if not hasattr(kind, "__contains__"):
@@ -327,12 +195,13 @@ def item(container: Any, key: Any) -> Any:
     kind = type(container)
     if kind is SymbolicList:
         return container[key]
+    key = plain_slice(key) if type(key) is slice else key
     parts = (key.start, key.stop, key.step) if type(key) is slice else (key,)
     if all(map(is_known_key, parts)):
         if kind is defaultdict and key not in container:
             RUN.require_writable(container)
         found = real_call(operator.getitem, container, key)
-        return wrapped(found) if type(key) is slice else found
+        return wrapped(found) if kind is list and type(key) is slice else found
     if kind in (list, tuple):
         return SymbolicList(list(container), kind)[key]
     if kind is range:
@@ -361,7 +230,7 @@ def writable(thing: Any) -> Any:
 
 def with_writable_attribute(thing: Any, name: str) -> Any:
     """An object whose attribute is about to be assigned or deleted."""
-    is_foreign = issubclass(type(thing), Model) and not _is_asked_by(thing)
+    is_foreign = is_imitation(thing) and type(thing) is not Choice and not _is_asked_by(thing)
     if is_foreign or issubclass(type(thing), Store) or name in ("__dict__", "default_factory"):
         RUN.refuse(f"a change of this attribute `{name}`", "Change only objects of your own.")
     return writable(thing)
@@ -373,10 +242,11 @@ def in_place(name: str, target: Any, value: Any) -> Any:
         RUN.require_writable(target)
         value = real(value)
         require_restorable(value)
-        if type(value) in (Unknown, UnknownContainer):
+        if type(value) in (Choice, Unknown, UnknownContainer):
             value.refuse()
-        if not isinstance(target, set):
-            require_order(value if not isinstance(value, dict) or name != "ior" else None)
+        keeps_marks = isinstance(value, dict) and name == "ior"
+        if not (isinstance(target, set) or keeps_marks) or isinstance(target, OrderedDict):
+            require_order(value)
         if name == "iadd" and isinstance(target, list | deque) and type(value) is SymbolicList:
             value = [*value]  # or Python would ask its ``__radd__`` for a new list
     elif not is_stand_in(target) and _is_of_library(getattr(type(target), f"__{name}__", None)):
@@ -420,7 +290,7 @@ def attributes(thing: Any) -> Any:
     if is_stand_in(thing):
         thing.refuse()
     kind = type(thing)
-    if id(thing) not in RUN.shared and (issubclass(kind, Model) or not is_transparent(kind)):
+    if id(thing) not in RUN.shared and (is_imitation(thing) or not is_transparent(kind)):
         RUN.refuse(f"the `__dict__` of a {kind.__qualname__}", "Use an object of your own.")
     found = real_call(vars, thing)
     if id(thing) in RUN.shared:

@@ -8,6 +8,7 @@ from typing import Any
 
 from model_check.proof.symbolic.errors import deliberate
 from model_check.proof.symbolic.execution import RUN
+from model_check.proof.symbolic.identities import identical
 from model_check.proof.symbolic.iteration import (
     Generated,
     SymbolicRange,
@@ -15,7 +16,7 @@ from model_check.proof.symbolic.iteration import (
     require_restorable,
 )
 from model_check.proof.symbolic.lists import SymbolicList, sequence
-from model_check.proof.symbolic.operations import identical, spliced
+from model_check.proof.symbolic.operations import spliced
 from model_check.proof.symbolic.orders import require_order
 from model_check.proof.symbolic.scalars import Choice, number
 from model_check.proof.symbolic.stand_ins import Unknown, define

@@ -2,22 +2,25 @@
 
 import bisect
 from collections import deque
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
+from functools import partial
 from itertools import pairwise
 from types import NoneType
 from typing import Any, NoReturn
 
-from model_check.proof.interpreter.terms import TRUE, disjunction, maximum, minimum, term_of
+from model_check.proof.interpreter.terms import TRUE, maximum, minimum
+from model_check.proof.symbolic import iteration
 from model_check.proof.symbolic.arithmetic import greater, lesser
-from model_check.proof.symbolic.branches import with_merged_paths
+from model_check.proof.symbolic.branches import reading_only, with_merged_paths
 from model_check.proof.symbolic.classes import is_rewritten
 from model_check.proof.symbolic.descriptions import AnyOrder
 from model_check.proof.symbolic.encodings import convert_text
 from model_check.proof.symbolic.errors import real_call
 from model_check.proof.symbolic.execution import RUN, Interruption, note_traceback
-from model_check.proof.symbolic.iteration import Generated, SymbolicRange, opened
+from model_check.proof.symbolic.iteration import Body, Generated, SymbolicRange, opened, range_of
+from model_check.proof.symbolic.keys import require_plain_elements, require_plain_keys
 from model_check.proof.symbolic.lists import SymbolicList
-from model_check.proof.symbolic.operations import is_stand_in, item, require_plain_keys
+from model_check.proof.symbolic.operations import is_imitation, is_stand_in, item
 from model_check.proof.symbolic.orders import refuse_order
 from model_check.proof.symbolic.own_operators import require_plain_operators
 from model_check.proof.symbolic.scalars import (
@@ -75,6 +78,11 @@ def is_indexed(value: object) -> bool:
     return is_sequence and value.__class__ is not deque
 
 
+def are_indexed(values: Iterable[object]) -> bool:
+    """Whether all values are lists or tuples."""
+    return all(is_indexed(each) and each.__class__ is not range for each in values)
+
+
 def is_same_object(one: object, other: object) -> bool:
     """Python's own ``is``. If it holds of stand-ins, it holds of their values."""
     return one is other
@@ -83,6 +91,15 @@ def is_same_object(one: object, other: object) -> bool:
 def has_own_equality(value: object) -> bool:
     """Whether the user's code defines ``==`` for a value."""
     return is_rewritten(type(value).__eq__)
+
+
+def has_own_length(value: object) -> bool:
+    """Whether `list` would run the user's code to guess the length of an iterable."""
+    if is_imitation(value):
+        return False
+    if is_rewritten(getattr(type(value), "__length_hint__", None)):
+        refuse_arguments("list")
+    return is_rewritten(getattr(type(value), "__len__", None))
 
 
 def is_plainly_ordered(*values: object) -> bool:
@@ -101,10 +118,36 @@ def is_generator(value: object) -> bool:
     return type(value) is Generated
 
 
-def for_one_use(iterator: Any) -> Any:
+def for_one_use(iterator: Any) -> Iterator[Any]:
     """A generator for an iterator that would take further elements if it were asked again."""
     iterator.stays_exhausted = False
-    return iterator
+    same: Iterator[Any] = iterator
+    return same
+
+
+def positions(count: object, *lists: Any) -> Iterator[Any]:
+    """The numbers below ``count``, for a loop that is refused if it changes one of some lists."""
+    own = tuple(it for it in lists if type(it) is SymbolicList)
+    return Generated(partial(_each_position, count, own, tuple((*it.parts,) for it in own)))
+
+
+def _each_position(count: object, lists: tuple[Any, ...], parts: Any, body: Body) -> Any:
+    def guarded(position: object) -> Any:
+        before = [it.parts for it in lists]
+        signal = body(position)
+        if signal is None and any(
+            it.parts is not old for it, old in zip(lists, before, strict=True)
+        ):
+            _refuse_change()
+        return signal
+
+    if [[*map(id, it.parts)] for it in lists] != [[*map(id, it)] for it in parts]:
+        _refuse_change()
+    return iteration.each(range_of(count), guarded)
+
+
+def _refuse_change() -> NoReturn:
+    RUN.refuse("a change of a container within a loop over it", "Loop over a copy.")
 
 
 def set_unchecked(thing: object, name: str, value: object) -> None:
@@ -122,8 +165,14 @@ def without_exception[T](function: Callable[[], T]) -> T:
     try:
         return function()
     except Exception as error:
-        what = f"a {type(error).__name__} while a list is sorted or searched"
-        RUN.refuse(what, "Let the comparisons and the `key` raise nothing.")
+        what = f"a {type(error).__name__} while a container is sorted, searched or filled"
+        RUN.refuse(what, "Let comparisons, `key`, `__hash__` and `__len__` raise nothing.")
+
+
+def without_change_of[T](values: object, function: Callable[[], T]) -> T:
+    """Call a function that must neither change a list nor raise an exception."""
+    with reading_only([values]):
+        return without_exception(function)
 
 
 def purely[T](function: Callable[[], T]) -> T:
@@ -138,9 +187,14 @@ def refuse_arguments(name: str) -> NoReturn:
     RUN.refuse(f"`{name}` with these arguments", "Call it in its plainest form.")
 
 
-def refuse_sum_of_floats() -> NoReturn:
-    """Refuse a sum for which Python keeps track of its rounding errors."""
-    RUN.refuse("`sum` of floats", "Add them in a loop, or use `math.fsum`.")
+def rounded_sum(before: Any, after: Any) -> Any:
+    """A partial result of `sum`. Python keeps track of the rounding errors of floats, so that may
+    differ from the result of ``+``."""
+    if type(before) in (int, Number) or not isinstance(before, Unknown | float | complex):
+        return after
+    if type(after) is not Unknown:
+        RUN.refuse("`sum` of floats", "Add them in a loop, or use `math.fsum`.")
+    return Unknown.of(after.domain)
 
 
 def refuse_view() -> NoReturn:
@@ -148,23 +202,16 @@ def refuse_view() -> NoReturn:
     RUN.refuse("this use of the keys, values or items of a dict", "Loop over them.")
 
 
-def require_same_keys(subset: Any, before: Any) -> None:
-    """Refuse a loop over a dict by server that replaces one of its keys by another."""
-    own = undecided(subset)
-    has = own.has if own is not None else {key: term_of(key in subset) for key in before.has}
-    is_changed = disjunction(has[key] & ~had for key, had in before.has.items())
-    if RUN.decide(is_changed) and subset.size() == before.size():
-        RUN.refuse("a change of a dict's keys within a loop over it", "Loop over a copy.")
+def require_undecided(subset: Any) -> None:
+    """Refuse to go on with a loop over a dict by server whose keys the body has decided. It may
+    have deleted a key, and added one."""
+    if undecided(subset) is None:
+        RUN.refuse("this use of a dict's keys within a loop over it", "Loop over a copy.")
 
 
 def extreme(one: object, other: object, *, is_greatest: bool) -> Any:
     """The greater or the lesser of two integers, on one path."""
     return number((greater if is_greatest else lesser)(index_term(one), index_term(other)))
-
-
-def refuse_changed_list() -> None:
-    """Refuse a ``key`` that changes the list which is being sorted."""
-    RUN.refuse("a change of a list while it is sorted", "Use `sorted`.")
 
 
 def refuse_indexed_dict() -> NoReturn:
@@ -194,7 +241,7 @@ def as_real_set(values: Any, kind: type) -> Any:
         members.append(each.decided() if type(each) is Number else each)
         if members[-1] is None and each is not None:
             return None
-    return kind(members)
+    return without_exception(partial(kind, members))
 
 
 def in_any_order(values: Any) -> Any:
@@ -217,11 +264,17 @@ def has_order(values: object) -> bool:
 
 def require_no_ties(keys: Any, *, are_elements: bool) -> None:
     """Refuse sorted keys of which two could change their places, unless nothing would show it."""
+    require_plain_elements(keys.items)
     kinds = {each.__class__ for each in keys.items}
     if not (are_elements and kinds in ({int}, {str}, {bytes})):
         for one, other in pairwise(keys.items):
             if not one < other:
                 refuse_order()
+
+
+def require_plain_members(members: Any) -> None:
+    """`require_plain_keys` for the elements of a list."""
+    require_plain_keys(*members.parts)
 
 
 def refuse_listed_set() -> NoReturn:

@@ -34,28 +34,25 @@ class _View(Collection[Any]):
         return value in (self._mapping if self._part == "keys" else [*self])
 
     def __iter__(self) -> Iterator[Any]:
-        return self._elements(len(self._mapping))
+        return self._elements(len(self._mapping), self._pairs())
 
-    def _elements(self, size: int) -> Iterator[Any]:
+    def _elements(self, size: int, pairs: Iterable[Any]) -> Iterator[Any]:
         self._require_size(size)
-        for key in self._keys():
-            if self._part == "keys":
-                yield key
-            else:
-                yield (key, self._mapping[key]) if self._part == "items" else self._mapping[key]
+        for key, value in pairs:
+            yield key if self._part == "keys" else value if self._part == "values" else (key, value)
             self._require_size(size)
 
     def _require_size(self, size: int) -> None:
         if len(self._mapping) != size:
             raise RuntimeError("dictionary changed size during iteration")
 
-    def _keys(self) -> Iterable[Any]:
+    def _pairs(self) -> Iterable[Any]:
         raise NotImplementedError
 
     def _refuse(self, *_: object) -> Any:
         primitives.refuse_view()
 
-    __eq__ = __hash__ = __repr__ = _refuse
+    __eq__ = __repr__ = _refuse
 
 
 class SubsetView(_View):
@@ -65,31 +62,31 @@ class SubsetView(_View):
     order at once would take a path for each permutation of each subset.
     """
 
-    def _keys(self) -> Iterator[Any]:
+    def _pairs(self) -> Iterator[Any]:
         left = primitives.keys_left(self._mapping)
         if left is None:
-            yield from self._mapping
+            yield from self._mapping.items()
             return
-        before = left.copy()
         for _ in range(primitives.most_keys(left)):
             if left:
-                yield primitives.take_any(left)
-                primitives.require_same_keys(self._mapping, before)
+                key = primitives.take_any(left)
+                yield key, self._mapping[key]
+                primitives.require_undecided(self._mapping)
 
 
 class _IndexedView(_View):
     """A view of an `IndexedDict`."""
 
-    def _keys(self) -> Any:
-        return self._mapping._indexes()
+    def _pairs(self) -> Iterator[Any]:
+        first, rows = self._mapping.first, self._mapping._whole()
+        places = primitives.positions(len(rows), rows)
+        return ((first + it, None if self._part == "keys" else rows[it]) for it in places)
 
     def __reversed__(self) -> Iterator[Any]:
-        return iter(_ReversedView(self._mapping, self._part))
-
-
-class _ReversedView(_View):
-    def _keys(self) -> Any:
-        return reversed(self._mapping._indexes())
+        first, rows = self._mapping.first, self._mapping._whole()
+        last = len(rows) - 1
+        places = primitives.positions(len(rows), rows)
+        return self._elements(len(rows), ((first + last - it, rows[last - it]) for it in places))
 
 
 class IndexedDict(Mapping[int, Any]):
@@ -157,15 +154,12 @@ class IndexedDict(Mapping[int, Any]):
         return iter(_IndexedView(self, "keys"))
 
     def __reversed__(self) -> Iterator[int]:
-        return iter(_ReversedView(self, "keys"))
+        return reversed(_IndexedView(self, "keys"))
 
     def _refuse(self, *_: object) -> Any:
         primitives.refuse_indexed_dict()
 
     __eq__ = __repr__ = _refuse
-
-    def _indexes(self) -> range:
-        return range(self.first, self.first + len(self._whole()))
 
     def items(self) -> Any:
         """The pairs of a key and its value."""
@@ -208,7 +202,7 @@ class ListedSet(Collection[Any]):
     """A set of unknown values, such as indexes. It lists its members, some perhaps twice."""
 
     def __init__(self, members: list[Any], kind: type = set) -> None:
-        primitives.require_plain_keys(members)
+        primitives.require_plain_members(members)
         self.members = members
         self.kind = kind
 
@@ -248,12 +242,20 @@ class ListedSet(Collection[Any]):
     def _refuse(self, *_: object) -> Any:
         primitives.refuse_listed_set()
 
-    __eq__ = __le__ = __lt__ = __ge__ = __gt__ = __ior__ = __hash__ = __repr__ = _refuse
+    __eq__ = __le__ = __lt__ = __ge__ = __gt__ = __ior__ = __repr__ = _refuse
     __and__ = __rand__ = __sub__ = __rsub__ = __xor__ = __rxor__ = _refuse
 
     def __getattr__(self, name: str) -> Any:
         called(getattr, self.kind, name)
         return self._refuse()
+
+
+def ordered_members_of(values: Any) -> Any:
+    """`members_of`, for `min` and `max`. If the members had no total order, theirs would matter."""
+    is_listed = primitives.is_of_class(values, ListedSet)
+    if is_listed and not all(primitives.is_plainly_ordered(each) for each in values.members):
+        primitives.refuse_listed_set()
+    return members_of(values)
 
 
 def members_of(values: Any) -> Any:

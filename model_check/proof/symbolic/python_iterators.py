@@ -2,6 +2,7 @@
 
 This module is rewritten, as `python_models` is. Each model is as lazy as its original: it calls
 `iter` on its arguments at once (`primitives.opened`), and takes an element only when it needs one.
+An original that would ask its source again after the end is marked by `primitives.for_one_use`.
 """
 
 from collections import deque
@@ -9,7 +10,7 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
 from model_check.proof.symbolic import primitives
-from model_check.proof.symbolic.primitives import opened, refuse_arguments
+from model_check.proof.symbolic.primitives import for_one_use, opened, positions, refuse_arguments
 
 _END: Any = object()
 
@@ -26,7 +27,7 @@ def generated(values: Iterable[Any]) -> Iterator[Any]:
 
 def enumerated(iterable: Iterable[Any], start: int = 0) -> Iterator[Any]:
     """`enumerate`."""
-    return _numbered(called(primitives.integer, start), called(opened, iterable))
+    return for_one_use(_numbered(called(primitives.integer, start), called(opened, iterable)))
 
 
 def _numbered(position: int, values: Iterable[Any]) -> Iterator[Any]:
@@ -41,14 +42,24 @@ def zipped(*iterables: Any, strict: bool = False) -> Iterator[Any]:
         return _columns_of(iterables)
     if not iterables:
         return generated(())
+    if not primitives.has_known_length(iterables[0]) and primitives.are_indexed(iterables):
+        return _rows_by_position(iterables, bool(strict))
     # A generator can only drive a loop. The other columns give an element whenever they are asked.
     drivers = (place for place, it in enumerate(iterables) if primitives.is_generator(it))
     place = 0 if strict else next(drivers, 0)
     before = [_column(each) for each in iterables[:place]]
     driver = called(opened, iterables[place])
     after = [_column(each) for each in iterables[place + 1 :]]
-    rows: Iterator[Any] = primitives.for_one_use(_rows_of(before, driver, after, bool(strict)))
-    return rows
+    return for_one_use(_rows_of(before, driver, after, bool(strict)))
+
+
+def _rows_by_position(columns: tuple[Any, ...], is_strict: bool) -> Iterator[Any]:
+    """`zip` of sequences. One loop over the least length has fewer paths than a test of each."""
+    lengths = [len(each) for each in columns]
+    for position in positions(min(lengths), *columns):
+        yield tuple([each[position] for each in columns])
+    if is_strict and min(lengths) != max(lengths):
+        raise ValueError("the arguments of zip() have different lengths")
 
 
 def _column(values: Any) -> Any:
@@ -103,24 +114,25 @@ def mapped(
 ) -> Iterator[Any]:
     """`map`."""
     if not others:
-        return (called(function, each) for each in called(opened, first))
-    return (called(function, *each) for each in zipped(first, *others, strict=strict))
+        return for_one_use(called(function, each) for each in called(opened, first))
+    return for_one_use(called(function, *each) for each in zipped(first, *others, strict=strict))
 
 
 def filtered(test: Any, values: Iterable[Any], /) -> Iterator[Any]:
     """`filter`."""
-    return (it for it in called(opened, values) if (it if test is None else called(test, it)))
+    source = called(opened, values)
+    return for_one_use(it for it in source if (it if test is None else called(test, it)))
 
 
 def backwards(values: Any) -> Iterator[Any]:
     """`reversed` of a stand-in for a sequence."""
+    if isinstance(values, deque):  # its iterator notices every change
+        return (values[-1 - each] for each in positions(len(values), values))
     return _down_from(len(values), values)
 
 
 def _down_from(length: int, values: Any) -> Iterator[Any]:
     for position in range(length - 1, -1, -1):
-        if isinstance(values, deque) and len(values) != length:
-            primitives.refuse_arguments("reversed")
         if position >= len(values):
             return
         yield values[position]
@@ -152,7 +164,7 @@ def flattened(iterables: Iterable[Iterable[Any]], /) -> Iterator[Any]:
 
 def taken_while(test: Callable[[Any], Any], values: Iterable[Any], /) -> Iterator[Any]:
     """`itertools.takewhile`."""
-    return _taken_while(test, called(opened, values))
+    return for_one_use(_taken_while(test, called(opened, values)))
 
 
 def _taken_while(test: Callable[[Any], Any], values: Iterable[Any]) -> Iterator[Any]:
@@ -164,7 +176,7 @@ def _taken_while(test: Callable[[Any], Any], values: Iterable[Any]) -> Iterator[
 
 def dropped_while(test: Callable[[Any], Any], values: Iterable[Any], /) -> Iterator[Any]:
     """`itertools.dropwhile`."""
-    return _dropped_while(test, called(opened, values))
+    return for_one_use(_dropped_while(test, called(opened, values)))
 
 
 def _dropped_while(test: Callable[[Any], Any], values: Iterable[Any]) -> Iterator[Any]:
@@ -178,7 +190,7 @@ def _dropped_while(test: Callable[[Any], Any], values: Iterable[Any]) -> Iterato
 def sliced(values: Iterable[Any], first: Any, /, *others: Any) -> Iterator[Any]:
     """`itertools.islice`, without a step."""
     start, stop, *step = (first, *others) if others else (0, first)
-    if step not in ([], [None], [1]):
+    if step not in ([], [None]) and not (step == [1] and isinstance(step[0], int)):
         refuse_arguments("islice")
     start = 0 if start is None else start
     for bound in (start, 0 if stop is None else stop):
@@ -205,8 +217,9 @@ def pairwise(values: Iterable[Any], /) -> Iterator[Any]:
 
 
 def _pairs_of(values: Any) -> Iterator[Any]:
-    if not primitives.has_known_length(values):  # so it cannot change within the loop
-        yield from zipped(values, values[1:])
+    if not primitives.has_known_length(values):
+        for position in positions(len(values) - 1, values):
+            yield values[position], values[position + 1]
         return
     previous = _END
     for value in values:

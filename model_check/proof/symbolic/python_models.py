@@ -17,6 +17,7 @@ from model_check.proof.symbolic.python_containers import (
     ListedSet,
     SubsetView,
     members_of,
+    ordered_members_of,
 )
 from model_check.proof.symbolic.python_iterators import (
     backwards,
@@ -115,10 +116,12 @@ def method_of_text(text: Any, name: str) -> Any:
 # --- collecting ----------------------------------------------------------------------------------
 
 
-def extend(target: Any, values: Iterable[Any]) -> None:
+def extend(target: Any, values: Any) -> None:
     """`list.extend`."""
     if primitives.extend_in_any_order(target, values):
         return
+    if primitives.has_own_length(values):
+        primitives.purely(lambda: len(values))
     for value in values:
         target.append(value)
 
@@ -154,6 +157,11 @@ def paired_with(keys: Iterable[Any], value: Any) -> Iterable[Any]:
     return ((key, value) for key in keys)
 
 
+def items_by_keys(mapping: Any) -> Iterable[Any]:
+    """The items that `dict` finds in a mapping."""
+    return ((key, mapping[key]) for key in [*mapping.keys()])
+
+
 def to_dict(pairs: Iterable[Any]) -> Any:
     """`dict` of pairs."""
     result: dict[Any, Any] = {}
@@ -177,9 +185,11 @@ def has_element(values: Iterable[Any], wanted: Any) -> bool:
 
 
 def have_equal_elements(first: Any, second: Any) -> bool:
-    """The operator ``==`` on lists."""
-    positions = range(len(first))
-    return len(first) == len(second) and all_of(_is_equal(first[i], second[i]) for i in positions)
+    """The operator ``==`` on lists. Only tuples compare their elements before their lengths."""
+    if not isinstance(first, tuple) and len(first) != len(second):
+        return False
+    positions = primitives.positions(min(len(first), len(second)), first, second)
+    return all_of(_is_equal(first[i], second[i]) for i in positions) and len(first) == len(second)
 
 
 def position_in(values: Any, wanted: Any, start: Any = 0, stop: Any = _NOTHING) -> int:
@@ -232,9 +242,7 @@ def total(values: Iterable[Any], /, start: Any = 0) -> Any:
     if isinstance(start, str | bytes):
         raise TypeError("sum() cannot add strings")
     for value in values:
-        if primitives.is_of_class(start, float) and primitives.is_known(value):
-            primitives.refuse_sum_of_floats()
-        start = called(operator.add, start, value)
+        start = primitives.rounded_sum(start, called(operator.add, start, value))
     return start
 
 
@@ -253,7 +261,7 @@ def _extreme(arguments: Any, key: Any, default: Any, *, is_greatest: bool) -> An
         raise TypeError("expected one iterable, or several values without a default")
     values = arguments[0] if len(arguments) == 1 else arguments
     if key is None:
-        best = _extreme_value(members_of(values), is_greatest)
+        best = _extreme_value(ordered_members_of(values), is_greatest)
     else:
         best = _extreme_by_key(values, key, is_greatest)
     if best is _NOTHING and default is _NOTHING:

@@ -3,12 +3,14 @@
 This module is rewritten, as `python_models` is.
 """
 
+import functools
 import operator
 import statistics
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from typing import Any
 
 from model_check.proof.symbolic import primitives
+from model_check.proof.symbolic.python_containers import IndexedDict
 from model_check.proof.symbolic.python_iterators import called, pairwise
 
 
@@ -28,6 +30,8 @@ def bisection(
             primitives.refuse_sorting()
         return found
 
+    if isinstance(a, Mapping) or not hasattr(a, "__getitem__"):
+        primitives.refuse_arguments("bisect")
     low = primitives.machine_integer(lo)
     high = len(a) if hi is None else primitives.machine_integer(hi)
     if high < 0:
@@ -41,8 +45,12 @@ def bisection(
 
 def sorted_list(values: Iterable[Any], /, *, key: Any = None, reverse: bool = False) -> Any:
     """`sorted`. A list of unknown length must be in order already."""
+    if not isinstance(reverse, int):
+        primitives.refuse_arguments("sorted")
     if key is None and not reverse and (members := primitives.sorted_subset(values)) is not None:
         return members
+    if key is None and not reverse and primitives.is_of_class(values, IndexedDict):
+        return [*values]
     elements = [*values]
     if not primitives.has_order(elements):
         return _sorted_members(elements, key, bool(reverse))
@@ -74,32 +82,25 @@ def sort(values: Any, /, *, key: Any = None, reverse: bool = False) -> None:
     """`list.sort`. The list is empty while that runs, and may be partly sorted after an error."""
     elements = values.copy()
     values.clear()
-    result = primitives.without_exception(lambda: sorted_list(elements, key=key, reverse=reverse))
-    if values:
-        primitives.refuse_changed_list()
-    values.extend(result)
+    ordered = functools.partial(called, sorted, elements, key=key, reverse=reverse)
+    values.extend(primitives.without_change_of(values, ordered))
 
 
 def largest(n: int, iterable: Iterable[Any]) -> Any:
     """`heapq.nlargest` of integers."""
-    return _sorted_integers(iterable)[::-1][:n] if primitives.integer(n) > 0 else _none_of(iterable)
+    return _sorted_integers(n, iterable)[::-1][:n]
 
 
 def smallest(n: int, iterable: Iterable[Any]) -> Any:
     """`heapq.nsmallest` of integers."""
-    return _sorted_integers(iterable)[:n] if primitives.integer(n) > 0 else _none_of(iterable)
+    return _sorted_integers(n, iterable)[:n]
 
 
-def _sorted_integers(values: Iterable[Any]) -> Any:
+def _sorted_integers(count: int, values: Iterable[Any]) -> Any:
     elements = [*values]
-    if not all(isinstance(each, int) and not isinstance(each, bool) for each in elements):
+    if not (primitives.integer(count) > 0 and all(type(each) is int for each in elements)):
         primitives.refuse_arguments("heapq")
     return sorted_list(elements)
-
-
-def _none_of(values: Iterable[Any]) -> list[Any]:
-    primitives.opened(values)
-    return []
 
 
 def _sample(data: Iterable[Any]) -> Any:

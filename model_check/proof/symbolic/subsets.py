@@ -6,7 +6,9 @@ path. For any other operation, its keys are decided, and a real container takes 
 
 import operator
 from collections.abc import Callable, Iterable, Iterator
+from functools import cache
 from itertools import permutations
+from types import MethodType, NoneType
 from typing import Any
 
 from model_check.proof.interpreter.terms import FALSE, TRUE, disjunction, indicator, weighted_sum
@@ -14,11 +16,13 @@ from model_check.proof.symbolic.errors import deliberate, real_call
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.lists import SymbolicList
 from model_check.proof.symbolic.orders import require_order
-from model_check.proof.symbolic.own_operators import ORDERINGS
+from model_check.proof.symbolic.own_operators import ORDERINGS, require_plain_operators
 from model_check.proof.symbolic.scalars import Choice, Number, decided, number
 from model_check.proof.symbolic.stand_ins import MUTATING_METHODS, StandIn, SubsetStore, define
 
 _SETS = (set, frozenset)
+_PLAIN = (int, str, NoneType)
+"""A value of another class, such as True, may equal a key without being that key."""
 _SET_OPERATORS: dict[str, Callable[[Any, Any], Any]] = {
     "or": operator.or_,
     "and": operator.and_,
@@ -59,7 +63,7 @@ class SymbolicSubset(SubsetStore, made_as="subset"):
         """The key that equals a value; None if there is none, or the keys are decided."""
         if self.real is not None:
             return None
-        if type(value) in (Choice, Number):
+        if type(value) is Number or _is_plain_choice(value):
             return next((key for key in self.has if value == key), None)
         is_key = type(value) in (int, str) and value in self.has
         return value if is_key else None
@@ -95,7 +99,8 @@ class SymbolicSubset(SubsetStore, made_as="subset"):
 
     def __contains__(self, value: object) -> bool:
         key = self._key(value)
-        if key is None and self.real is None and type(value) in (int, str, Choice, type(None)):
+        is_plain = type(value) in _PLAIN or _is_plain_choice(value)
+        if key is None and self.real is None and is_plain:
             return False
         return value in self.decided() if key is None else RUN.decide(self.has[key])
 
@@ -118,18 +123,22 @@ class SymbolicSubset(SubsetStore, made_as="subset"):
         RUN.require_writable(self)
         key = self._key(value) if self.kind is dict else None
         if key is None:
-            self.decided()[value] = stored
+            real_call(operator.setitem, self._writable(), value, stored)
         else:
             self.has[key] = TRUE
             self.stored[key] = stored
             self.is_sorted = False
 
     def __delitem__(self, value: Any) -> None:
-        real_call(operator.delitem, RUN.require_writable(self).decided(), value)
+        real_call(operator.delitem, self._writable(), value)
+
+    def _writable(self) -> Any:
+        """The real container, which may have been frozen on its own."""
+        return RUN.require_writable(RUN.require_writable(self).decided())
 
     def __getattr__(self, name: str) -> Any:
-        real_call(getattr, self.kind, name)
-        return lambda *arguments, **keywords: self._call(name, arguments, keywords)
+        real_call(getattr, self.kind(), name)
+        return MethodType(_method(name), self)
 
     def _call(self, name: str, arguments: tuple[Any, ...], keywords: dict[str, Any]) -> Any:
         """Call a method, without deciding the keys if that is possible."""
@@ -137,7 +146,7 @@ class SymbolicSubset(SubsetStore, made_as="subset"):
             RUN.require_writable(self)
         if self.real is None and name in ("values", "items") and not (arguments or keywords):
             return RUN.models.SubsetView(self, name)
-        if self.real is None and name == "setdefault" and len(arguments) == 2:
+        if self.real is None and name == "setdefault" and len(arguments) == 2 and not keywords:
             if arguments[0] not in self:
                 self[arguments[0]] = arguments[1]
             return self[arguments[0]]
@@ -174,7 +183,7 @@ class SymbolicSubset(SubsetStore, made_as="subset"):
         is_open = self.real is None and self.kind in _SETS and name in _SET_OPERATORS
         theirs = self._formulas_of(other) if is_open else None
         if theirs is None:
-            operands = [self.decided(), other.decided() if type(other) is SymbolicSubset else other]
+            operands = [self.decided(), real(other)]
             function = getattr(operator, f"__{name}__")
             return real_call(function, *operands[:: -1 if is_reflected else 1])
         is_of_other_kind = is_reflected and other.__class__ in _SETS
@@ -192,13 +201,27 @@ class SymbolicSubset(SubsetStore, made_as="subset"):
         if is_open and self._formulas_of(other) is not None:
             self.has = self._combined(name, other).has
         else:
-            operand = other.decided() if type(other) is SymbolicSubset else other
-            own = self.decided()
+            operand = real(other)
+            require_plain_operators(operand)
+            if self.kind is dict and not isinstance(operand, dict):
+                self.refuse()  # Python would go through any iterable of pairs
+            own = self._writable()
             if real_call(getattr(operator, f"__i{name}__"), own, operand) is not own:
                 self.refuse()  # an alias would miss the change
         return self
 
     __hash__ = StandIn.__hash__
+
+
+def _is_plain_choice(value: Any) -> bool:
+    options = value.one_of.options if type(value) is Choice else None
+    return options is not None and all(type(each.value) in _PLAIN for _, each in options)
+
+
+@cache
+def _method(name: str) -> Callable[..., Any]:
+    """One function for each name, so that bound methods compare as the real ones do."""
+    return lambda self, /, *arguments, **keywords: self._call(name, arguments, keywords)
 
 
 _OPERATORS = (*_SET_OPERATORS, "xor", "add")

@@ -1,6 +1,6 @@
 """The stand-in for a list some of whose elements have come from a set, in any order.
 
-It can be extended, counted, sorted and looped over. Whatever asks for a position is refused.
+It can be extended, counted, sorted and looped over. An operation on positions is refused.
 """
 
 from collections.abc import Callable
@@ -16,7 +16,7 @@ from model_check.proof.symbolic.orders import (
     members_in_any_order,
     refuse_order,
 )
-from model_check.proof.symbolic.own_operators import ORDERINGS
+from model_check.proof.symbolic.own_operators import ORDERINGS, require_plain_operators
 from model_check.proof.symbolic.stand_ins import ListStore, StandIn, define
 
 _WHOLE = slice(None)
@@ -60,6 +60,7 @@ class UnorderedList(ListStore, made_as="unordered"):
     def __iadd__(self, other: object) -> Any:
         if self.kind is tuple:
             return self + other
+        require_plain_operators(other)  # Python asks its ``__radd__`` first
         self._extend(other)
         return self
 
@@ -79,13 +80,15 @@ class UnorderedList(ListStore, made_as="unordered"):
         return sequence(self.parts, self.kind)
 
     def _extend(self, values: object, /) -> None:
-        added = RUN.models.to_list(values).parts
-        self._become(self.parts + added)
+        if isinstance(values, ListStore):
+            self._become(self.parts + values.parts)
+        else:  # a generator may read the list, as far as it is extended
+            RUN.models.extend(self, values)
 
     def __getattr__(self, name: str) -> Any:
         if name.startswith("__"):
             raise AttributeError(name)
-        real_call(getattr, self.kind, name)
+        real_call(getattr, self.kind(), name)
         return _METHODS[name].__get__(self) if name in _METHODS else refuse_order()
 
     __hash__ = StandIn.__hash__
@@ -97,7 +100,7 @@ _METHODS: dict[str, Callable[..., Any]] = {
     "copy": UnorderedList._copy,
     "count": lambda self, value, /: RUN.models.count_in(self, value),
     "extend": UnorderedList._extend,
-    "sort": lambda self, **options: self._become(RUN.models.sorted_list(self, **options).parts),
+    "sort": lambda self, **options: RUN.models.sort(self, **options),
 }
 define(
     UnorderedList,

@@ -19,5 +19,7 @@ REFUSED += ("refused_texts",)
 DRAWN = ("of_sequences", "of_mappings", "of_iterators", "of_functions", "of_objects")
 DRAWN += ("of_environment",)
 DRAWN += ("unknowns", "unknown_containers", "codecs", "wide")
+FOLLOWED += ("containers",)
+REFUSED += ("refused_containers",)
 if sys.version_info >= (3, 15):
     FOLLOWED += ("newest",)

@@ -166,7 +166,7 @@ def subset_in_a_library(voters: list[int]) -> object:
 
 def subset_changed_within_a_loop(acks: dict[int, int]) -> object:
     for server, _ in acks.items():  # noqa: PERF102
-        acks.pop(server + 1, None)
+        acks[server + 1] = 0
     return len(acks)
 
 
