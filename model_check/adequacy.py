@@ -3,12 +3,14 @@
 A check that never saw a second leader cannot say that Leader Completeness holds. So each command
 that can pass gives `adequacy` the *milestones* that its runs or its input have reached. If a main
 property had no chance to fail, the verdict is ``inconclusive``, unless the user has named that
-property, or a bound that rules it out.
+property, or a bound that rules it out. The same holds if an adapter has never reported an answer
+to a client, or what its Raft applies (`report_adequacy`).
 
 Milestones say that the right situations occurred. Whether a check would have noticed a violation in
 them is the question of `model_check.findings.controls`.
 """
 
+import json
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 
@@ -19,6 +21,8 @@ LOG_MATCHING = "LogMatching"
 LEADER_COMPLETENESS = "LeaderCompleteness"
 LOST_WRITE = "lost-write"
 STALE_READ = "stale-read"
+ANSWERS = "answers"
+APPLYING = "applying"
 OPTION = "--allow-untested"
 
 type Needs = Mapping[str, Sequence[str]]
@@ -43,6 +47,8 @@ OF_HISTORY: Needs = {
 """The needs of a history of clients' operations."""
 OF_SERVICE: Needs = {**OF_RECORDING, **OF_HISTORY}
 """The needs of a check that records both the servers and their clients."""
+OF_ADAPTER: Needs = {ANSWERS: ("reported_answer",), APPLYING: ("reported_applying",)}
+"""The further needs of a check that sees a Raft through the user's adapter."""
 
 OBSERVABLE = "observable"
 """Stands first among the needs of a property if the servers hide a field that it reads."""
@@ -60,8 +66,15 @@ _LACKS = {
     "acknowledged_write": "no successful write has changed a value",
     "observed_write": "no answer depends on an earlier write",
     "read_after_write": "no read follows a write of its key",
+    "reported_answer": "no acknowledged write was reported",
+    "reported_applying": "no applied entry was reported",
 }
-_FAULTS = {LOST_WRITE: "a lost write", STALE_READ: "a stale read"}
+_FAULTS = {
+    LOST_WRITE: "a lost write",
+    STALE_READ: "a stale read",
+    ANSWERS: "an answer before the commit",
+    APPLYING: "a wrong state machine",
+}
 
 
 @dataclass(frozen=True, slots=True)
@@ -85,6 +98,11 @@ class Adequacy:
         """The remedy, and then the option that gives a pass without it."""
         if not self.untested:
             return ""
+        if self.untested.keys() <= OF_ADAPTER.keys():
+            # The line replaces the user's present one, so it repeats the names in that.
+            names = [it for it in OF_ADAPTER if it in self.untested or it in self.allowed]
+            line = for_caller("allow-unreported", ",".join(names), json.dumps(names))
+            return f"{self.remedy}; or accept that with {line}"
         option = f"; or accept that with {for_caller('allow-untested', ','.join(self.untested))}"
         return self.remedy + (option if self.untested.keys() <= OF_SERVICE.keys() else "")
 
@@ -132,6 +150,17 @@ def adequacy(
     excused = {*allowed, *(bounded if len(lacking) < len(needs) else ())}
     untested = {name: lacking[name] for name in lacking if name not in excused}
     return Adequacy(untested, {name: lacking[name] for name in lacking if name in excused}, remedy)
+
+
+def report_adequacy(lacking: Mapping[str, str], allowed: Collection[str]) -> Adequacy:
+    """Return what is untested since an adapter does not report it. ``lacking`` has those names of
+    `OF_ADAPTER`, each with the way to report it.
+
+    >>> report_adequacy({ANSWERS: "define write"}, allowed=()).lack
+    'no acknowledged write was reported, so nothing could have shown an answer before the commit'
+    """
+    remedy = ", and ".join(lacking[name] for name in lacking if name not in allowed)
+    return adequacy({name: OF_ADAPTER[name] for name in lacking}, (), remedy, allowed=allowed)
 
 
 def _describe(lacking: Mapping[str, str]) -> str:

@@ -5,7 +5,7 @@ which milestones it reached. Each rule and each property names the milestones wi
 can violate it. Those of an extension are in its folder of `spec.extensions`.
 """
 
-from collections.abc import Collection, Container
+from collections.abc import Collection, Container, Sequence
 from itertools import chain
 from operator import attrgetter
 
@@ -30,7 +30,9 @@ from spec.extensions.membership import milestones as membership
 from spec.extensions.reads import milestones as reads
 from spec.extensions.replication import milestones as replication
 from spec.extensions.snapshots import milestones as snapshots
+from spec.observation.answers import ClientAnswer
 from spec.observation.extensions.pulling import FetchDiverged
+from spec.observation.key_value import AppliedCommands, Contents
 from spec.observation.observed_step import becomes_leader
 from spec.observation.sequences import common_length
 from spec.observation.shared_log import differences
@@ -192,6 +194,21 @@ def _apply(step: RaftStep) -> bool:
     return any(isinstance(output, Apply) for output in step.outputs)
 
 
+def _write_acknowledged(step: RaftStep) -> bool:
+    outputs: Sequence[object] = step.outputs
+    answers = (output for output in outputs if isinstance(output, ClientAnswer))
+    return any(it.outcome in ("accepted", "committed") and it.members is None for it in answers)
+
+
+def _store_reported(step: RaftStep) -> bool:
+    outputs: Sequence[object] = step.outputs
+    return any(
+        isinstance(output, AppliedCommands)
+        or (isinstance(output, Contents) and (output.values or output.commands))
+        for output in outputs
+    )
+
+
 def _redirect(step: RaftStep) -> bool:
     return any(
         isinstance(output, NotLeader) and output.leader is not None for output in step.outputs
@@ -266,6 +283,14 @@ OLDER_TERM_ACKNOWLEDGED: RaftMilestone = Milestone(
 )
 """An exhaustive search then also tries the acknowledgements of a majority, on which a faulty leader
 commits that entry. A single run may not, so only explorations of adapters look for it."""
+
+WRITE_ACKNOWLEDGED: RaftMilestone = Milestone(
+    "write_acknowledged", "a client was told that its write is in the log", _write_acknowledged
+)
+STORE_REPORTED: RaftMilestone = Milestone(
+    "store_reported", "a key-value store showed an applied command", _store_reported
+)
+"""These two read the reports of an adapter, so only runs of adapters look for them."""
 
 FEATURE_MILESTONES: dict[str, tuple[RaftMilestone, ...]] = {
     **replication.BY_FEATURE,

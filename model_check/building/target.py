@@ -253,6 +253,11 @@ class TargetAdapter(Adapter):
         """Whether searches share its processes."""
         return self.target.reuses_processes or super().reuses_processes
 
+    @property
+    def is_shipped(self) -> bool:
+        """Whether it is raft-ref's own adapter for a library, and not the user's."""
+        return not self.target.has_own_adapter
+
 
 def target_of(adapter: Adapter) -> Target:
     """Return the target that ``adapter`` starts."""

@@ -8,7 +8,7 @@ deviations from the paper's rules. Each field becomes one or several options; se
 
 from dataclasses import dataclass, replace
 
-from model_check.adequacy import OF_SERVICE
+from model_check.adequacy import OF_ADAPTER, OF_SERVICE
 from model_check.cli.options.adapter import AdapterOptions
 from model_check.cli.options.groups import group_field, option_field, parameter_field
 from model_check.cli.options.profile import PAPER_OR_HARMLESS, profile_option
@@ -60,7 +60,7 @@ class CounterexampleOptions(JudgeOptions):
         "text, or with the exact payloads if the name ends in .json. A directory gets a file for "
         "each finding. With goroutines, any name that does not end in .json is a directory.",
     )
-    allow_untested: frozenset[str] = parameter_field(untested_option(OF_SERVICE))
+    allow_untested: frozenset[str] = parameter_field(untested_option([*OF_SERVICE, *OF_ADAPTER]))
 
     def prepare_outputs(self) -> None:
         """Check before the work that its results can be written."""

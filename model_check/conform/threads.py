@@ -144,8 +144,10 @@ class ThreadedCheck:
             result = self._with_baseline_updated(self._named_result(search))
             result = self._with_controls(result, harness, doubt)
             if not (result.inconclusive_reasons or any(it.fails for it in result.causes)):
-                untested = result.adequacy(options.allow_untested).reason
-                result = replace(result, inconclusive_reasons=[untested] if untested else [])
+                allowed = options.allow_untested
+                lacks = result.adequacy(allowed), result.report_adequacy(allowed)
+                reasons = [it.reason for it in lacks if it.untested]
+                result = replace(result, inconclusive_reasons=reasons)
             outcome = self._outcome(ThreadedWork(result=result, wire_doubt=doubt))
             reached_code = measurement.finish(fails=bool(outcome.causes))
             return self._located(replace(outcome, reached_code=reached_code), base)

@@ -55,8 +55,8 @@ def reached_rows(
     """Yield a row of the milestones that were reached, each with the fewest actions that led to it,
     and a row of the other milestones."""
     names = [milestone.name for milestone in milestones]
-    by_depth = sorted(reached.items(), key=lambda item: (item[1], names.index(item[0])))
-    yield "reached", ", ".join(f"{name} ({least})" for name, least in by_depth)
+    by_depth = sorted((name for name in names if name in reached), key=reached.__getitem__)
+    yield "reached", ", ".join(f"{name} ({reached[name]})" for name in by_depth)
     yield "not reached", ", ".join(name for name in names if name not in reached)
 
 

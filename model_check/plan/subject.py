@@ -223,6 +223,10 @@ class Subject[CounterexampleT](ABC):
         """Return what searches that have ``reached`` these milestones leave untested."""
         return adequacy(OF_SEARCH, reached, remedy, allowed=self.allow_untested)
 
+    def report_adequacy(self, reached: Collection[str]) -> Adequacy:
+        """Return what is untested since the subject has not reported it. A core hides nothing."""
+        return Adequacy()
+
     def scene_adequacy(self, missed: Sequence[Scene]) -> Adequacy:
         """Return what the ``missed`` scenes leave untested. A core's plan rests on explorations."""
         return Adequacy()

@@ -12,7 +12,8 @@ The check has *failed* if a search has a finding. It has *passed* only if all se
 the runs have exercised the subject: the main properties had a chance to fail
 (`model_check.adequacy`), and every event and feature had an effect. A *milestone*, such as a
 compaction, shows that effect. Behind an adapter, the damage of each control run must also have been
-noticed, and each scene on which a main property rests must have reached its goal.
+noticed, each scene on which a main property rests must have reached its goal, and the adapter must
+have reported answers to clients and applied entries.
 
 Otherwise the check is *inconclusive*, and the result says why. That is also so if an adapter
 returns more kinds of failure than can be replayed, or a step of a user's core does not return.
@@ -336,7 +337,9 @@ class PlanResult[CounterexampleT]:
         )
         reasons = [*self._without_effect(), *self.subject.shortfalls(), *stalls]
         # A cluster that does too little also spoils the controls, whose remedies would mislead.
-        return "; ".join(reasons or why_inconclusive(self.controls)) or self.doubt or None
+        reasons = reasons or [*why_inconclusive(self.controls)] or [self.doubt]
+        reasons.append(self.subject.report_adequacy(self.reached).reason)
+        return "; ".join(filter(None, reasons)) or None
 
     def _describe_unfinished(self) -> str:
         """Say why the plan was not finished, what is left, and which depth would fit the budget."""

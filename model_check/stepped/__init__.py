@@ -37,7 +37,7 @@ checked.
 
 Read `setup` (what is checked), then `protocol/`, `confirming/` (from replies to confirmed
 findings), `exploring/` and `play/`, whose docstrings give the order of their modules. `coverage`
-decides whether finding nothing means anything, and `describe` turns runs into text.
+and `unreported` decide whether finding nothing means anything, and `describe` turns runs into text.
 `describe_violation` and `state_changes` supply words for that. `message_rules` finds the rules that
 no message has tested. `self_test/` tests an adapter, and `schedules/` reads and writes runs as
 text.

@@ -113,6 +113,7 @@ _GO_ADVICE = {
         "give the Raft s.SnapshotThreshold(), or add Snapshots to Config.Without if it takes none"
     ),
     "show-anything": "give the adapter a State, Applied, or Write and Read",
+    "show-applying": "call s.ApplyAt or s.Apply, or give Local",
     "show-commits": (
         "if the Raft commits, give the adapter Write, Applied, or a State with Log and Commit"
     ),
@@ -197,6 +198,7 @@ _PROGRAM_ADVICE = {
         "none"
     ),
     "show-anything": "define Program.read",
+    "show-applying": "define Program.read or Program.local",
     "show-commits": "if the Raft commits, define Program.read",
     "show-leaders": "let Program.state return the term and the role",
     "show-lost-entry": "define Program.read, or let Program.state return log and commit",

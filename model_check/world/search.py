@@ -21,7 +21,14 @@ from dataclasses import dataclass, field, replace
 from itertools import chain
 from pathlib import Path
 
-from model_check.adequacy import OF_HISTORY, OF_RECORDING, OF_SERVICE, Adequacy, adequacy
+from model_check.adequacy import (
+    OF_HISTORY,
+    OF_RECORDING,
+    OF_SERVICE,
+    Adequacy,
+    adequacy,
+    report_adequacy,
+)
 from model_check.findings.availability import AvailabilityLimit
 from model_check.findings.base import OldViolations
 from model_check.findings.controls import ControlResult
@@ -111,6 +118,14 @@ class ThreadedResult:
         if self.milestones.issuperset(chain(*usual.values())):
             remedy = harness.worded(Advice("show-steps"))
         return adequacy(needs, reached, remedy, allowed=allowed, bounded=bounded)
+
+    def report_adequacy(self, allowed: Collection[str]) -> Adequacy:
+        """Return what is untested since the user's adapter has not shown it."""
+        if not self.scope:  # the harness of a shipped library shows all
+            return Adequacy()
+        harness = self.search.harness
+        lacking = self.scope.unreported(is_program=harness.is_program)
+        return report_adequacy({name: harness.worded(it) for name, it in lacking}, allowed)
 
     @property
     def scenes(self) -> dict[Scene, int]:

@@ -1,9 +1,9 @@
 """The class that a user subclasses to have an unchanged Python Raft checked.
 
-The subclass says how to start one server (``start``), how to submit a command (``propose``), and
-how to read its term, vote, role and log (``state``). Further methods and settings are optional, and
-let more be checked. Passed to `raft_ref.aio.serve`, it runs with simulated time, network and files.
-This package, the *kit*, does the rest.
+The subclass says how to start one server (``start``), how to write a value (``client_write``), and
+how to read its state machine (``applied_state``) and its term, vote, role and log (``state``).
+Further methods and settings are optional, and let more be checked. Passed to `raft_ref.aio.serve`,
+it runs with simulated time, network and files. This package, the *kit*, does the rest.
 """
 
 import importlib
@@ -146,7 +146,8 @@ class Server(ABC):
     _has_read_threshold = False
 
     def propose(self, command: str) -> Any:
-        """Submit a command, in any role. This may wait for the commit, or raise a refusal."""
+        """Submit a command, in any role, to a Raft that answers no clients. This may raise a
+        refusal. A pass then needs ``--allow-untested answers``."""
         refuse(f"{type(self).__name__} needs propose(command) or client_write(key, value)")
 
     @abstractmethod

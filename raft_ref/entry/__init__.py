@@ -31,6 +31,8 @@ PROVER = str(Path(__file__).resolve().with_name("prover.py"))
 """The script that proves a user's adapter."""
 FINDINGS_DIRECTORY = "RAFT_REF_FINDINGS"
 """The variable by which a test has the run of a finding saved outside the user's cache."""
+FROM_PLUGIN = "RAFT_REF_PLUGIN"
+"""Is set if pytest's plugin has started the check, so that advice names the plugin's options."""
 WITH_KEYWORDS = "RAFT_REF_KEYWORDS"
 """The variable by which `raft_ref.testing` has an answer name its keywords instead of options."""
 

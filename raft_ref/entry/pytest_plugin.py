@@ -23,7 +23,7 @@ from functools import partial
 
 import pytest
 
-from raft_ref.entry import FINDINGS_DIRECTORY
+from raft_ref.entry import FINDINGS_DIRECTORY, FROM_PLUGIN
 from raft_ref.entry.checker import Session, message_of, run_command
 from raft_ref.entry.cli import EXIT_INTERNAL, EXIT_USAGE
 from raft_ref.entry.findings import findings_directory
@@ -134,7 +134,8 @@ class ConformTest(pytest.Item):
     def runtest(self) -> None:
         """Run the command, and fail unless it passes."""
         with findings_directory("adapter") as findings:
-            done = run_command(*self._arguments, environment={FINDINGS_DIRECTORY: findings})
+            variables = {FINDINGS_DIRECTORY: findings, FROM_PLUGIN: "1"}
+            done = run_command(*self._arguments, environment=variables)
         self.user_properties.append((_EXIT_CODE, done.returncode))
         # The answer names options of the command, so it needs the command beside it.
         text = f"{message_of(done)}\n\nthe check was: raft-ref {shlex.join(self._arguments)}"

@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 from tests.aio.driver import PEER
+from tests.support.untested import UNREPORTED
 
 pytestmark = pytest.mark.slow("aio")
 
@@ -47,7 +48,9 @@ def conform(directory, adapter, *arguments):
 
 def check(directory, adapter, seed=0, output="--verbose"):
     flags = f"--depth quick --stop-at-first {output} --workers 1 --seed {seed}"
-    return conform(directory, adapter, *flags.split())
+    # The Raft of `PEER` has neither clients nor a state machine; the stores beside it have both.
+    waivers = [] if adapter.startswith("../") else [UNREPORTED]
+    return conform(directory, adapter, *flags.split(), *waivers)
 
 
 def test_a_call_can_outlive_two_elections(tmp_path):

@@ -10,6 +10,7 @@ import pytest
 
 from tests.support.peers import PEERS
 from tests.support.sizes import SEEDS
+from tests.support.untested import UNREPORTED
 
 pytestmark = pytest.mark.slow("aio")
 
@@ -57,7 +58,7 @@ CORRECTIONS = [
 def check(directory, settings, program=ONLY_DISKS, seed=0):
     flags = ["conform", "--depth=quick", "--stop-at-first", "--workers=1", "--step-timeout=120"]
     adapter = sys.executable, PEERS / "failing_disk/check.py", *settings.split()
-    command = [sys.executable, "-c", program, *flags, f"--seed={seed}", "--", *adapter]
+    command = [sys.executable, "-c", program, *flags, UNREPORTED, f"--seed={seed}", "--", *adapter]
     return subprocess.run(command, cwd=directory, capture_output=True, text=True)  # noqa: S603
 
 

@@ -6,6 +6,7 @@ import pytest
 
 from model_check.cli.main import run
 from tests.support import odd_raft
+from tests.support.untested import UNREPORTED
 
 pytestmark = pytest.mark.expensive
 
@@ -106,5 +107,6 @@ def test_many_legal_habits_pass_together(capsys):
     )
     runs = "--schedules", "partitions", "--walks", "10", "--option", f"habits={habits}"
     untested = "--allow-untested=ElectionSafety"  # with own-terms, no term has two candidates
-    code = run(["conform", "play", *runs, untested, "--", sys.executable, odd_raft.__file__])
+    adapter = sys.executable, odd_raft.__file__
+    code = run(["conform", "play", *runs, untested, UNREPORTED, "--", *adapter])
     assert code == 0, capsys.readouterr()

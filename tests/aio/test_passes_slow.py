@@ -11,6 +11,7 @@ from model_check.plan.search import is_thorough
 from model_check.plan.subject import Subject
 from model_check.plan.verdict import PlanResult
 from tests.aio.driver import ROOT
+from tests.support.untested import UNREPORTED
 
 pytestmark = pytest.mark.slow("aio")
 
@@ -79,7 +80,7 @@ def check(tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(tmp_path)
 
     def check(pair, *flags):
-        flags = "--depth=quick", "--workers=1", "--stop-at-first", "--verbose", *flags
+        flags = "--depth=quick", "--workers=1", "--stop-at-first", "--verbose", UNREPORTED, *flags
         code = run(["conform", *flags, "--", sys.executable, str(PAIRS), *pair.split()])
         return code, " ".join(capsys.readouterr().out.split())
 

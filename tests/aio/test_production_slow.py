@@ -11,6 +11,7 @@ from model_check.plan.runs import SCENES
 from model_check.simulator.choosers.scenes.table import SCRIPTS
 from model_check.simulator.guided.scenes import SceneChoice
 from tests.support.peers import PEERS
+from tests.support.untested import UNREPORTED
 
 pytestmark = pytest.mark.slow("aio")
 
@@ -81,7 +82,8 @@ def check(tmp_path, monkeypatch, capsys):
 
         monkeypatch.setattr(DeclaredSubject, "plan", part)
         flags = "--depth=quick", "--workers=1", "--stop-at-first", "--verbose", "--step-timeout=120"
-        code = run(["conform", *flags, "--", sys.executable, str(program), name])
+        waivers = [UNREPORTED] if program == THREADED else []
+        code = run(["conform", *flags, *waivers, "--", sys.executable, str(program), name])
         return code, " ".join(capsys.readouterr().out.split())
 
     return check

@@ -10,6 +10,7 @@ import pytest
 from tests.aio import test_threaded_transports as transports
 from tests.aio.driver import ROOT
 from tests.support.peers import PEERS, build
+from tests.support.untested import UNREPORTED
 
 pytestmark = pytest.mark.slow("aio")
 
@@ -41,7 +42,7 @@ def test_a_planted_race_is_found(tmp_path, race):
 
 @pytest.mark.parametrize("transport", ["Calls", "OneAtATime", "BusyLoop", "XmlRpc"])
 def test_a_correct_raft_conforms(tmp_path, transport):
-    result = check(tmp_path, "", THREADED, transport)
+    result = check(tmp_path, UNREPORTED, THREADED, transport)
     assert result.returncode == 0, result.stdout + result.stderr
 
 
@@ -51,7 +52,7 @@ def test_a_rarer_transport_commits_a_command(tmp_path, transport):
 
 
 def test_a_correct_raft_without_locks_conforms(tmp_path):
-    result = check(tmp_path, "", THREADED.with_name("actor.py"), PYTHONPATH=str(ROOT))
+    result = check(tmp_path, UNREPORTED, THREADED.with_name("actor.py"), PYTHONPATH=str(ROOT))
     assert result.returncode == 0, result.stdout + result.stderr
 
 

@@ -119,6 +119,8 @@ def test_a_bug_fails_assert_proved(tmp_path):
 
 def test_a_pass_of_conform_points_to_prove(raft_ref, tmp_path):  # noqa: F811
     command = write_tinyraft(tmp_path)
-    code, printed = raft_ref("conform", "--depth=quick", "--option=a=b", "--", *command)
+    code, printed = raft_ref(
+        "conform", "--depth=quick", "--option=a=b", "--allow-untested=answers", "--", *command
+    )
     assert code == 0, printed
     assert f"raft-ref prove --option=a=b -- {shlex.join(command)}" in printed

@@ -22,6 +22,8 @@ from tests.figures.record import Record, Values
 from tests.support.paths import ROOT
 
 QUICK = "conform --depth quick --seed 0"
+BARE = f"{QUICK} --allow-untested answers,applying"
+"""For a Raft without clients and without a state machine."""
 ENGINES = "bench --size small --against-tlc"
 BUGS = "bench bugs --seed 0"
 
@@ -130,7 +132,7 @@ def example(options: str, _: Record) -> Values:
 
 
 def script(command: str, _: Record) -> Values:
-    return _cost(f"{QUICK} -- {shlex.quote(sys.executable)} {shlex.quote(str(ROOT))}/{command}")
+    return _cost(f"{BARE} -- {shlex.quote(sys.executable)} {shlex.quote(str(ROOT))}/{command}")
 
 
 def real_bug(commit: str, _: Record) -> Values:
@@ -185,7 +187,7 @@ STEPS: Mapping[str, Step] = {
         for name, options in EXAMPLES.items()
     },
     **{
-        f"kits/{name}": Step(f"{QUICK} -- python {path}", partial(script, path))
+        f"kits/{name}": Step(f"{BARE} -- python {path}", partial(script, path))
         for name, path in SCRIPTS.items()
     },
     **{

@@ -29,6 +29,7 @@ from tests.support import in_process
 from tests.support.clocked_adapter import COMMAND as CLOCKED
 from tests.support.partial_plans import use_only
 from tests.support.sizes import sized
+from tests.support.untested import UNREPORTED
 
 SCENARIOS = [*directed_scenarios(range(1, 4))]
 DEAF_LEADER, DEAF_FOLLOWER, FAST_CANDIDATE, _, _, FAILING_LEADER, MUTE_LEADER, _ = SCENARIOS
@@ -195,7 +196,7 @@ def test_a_limit_is_reported_and_replayed_without_failing(tmp_path, capsys):
         return code, [it["name"] for it in json.loads(report.read_text())["availability_limits"]]
 
     sinks = "--html", "page.html", "--save-schedule", "."
-    assert conform("--depth", "quick", "--workers", "1", *sinks) == (0, [name])
+    assert conform("--depth", "quick", "--workers", "1", UNREPORTED, *sinks) == (0, [name])
     out, err = capsys.readouterr()
     assert (name in out, (out + err).count("limit: ")) == (True, 1)
     assert f'download="limit-{name}.txt"' in (tmp_path / "page.html").read_text("utf-8")

@@ -36,13 +36,15 @@ from tests.simulator.test_searched_events import recorded_steps, timed_events
 from tests.support import in_process, retrying_adapter
 from tests.support.healing_runs import ALL, COMMAND_1, NO_RETRY, played
 from tests.support.simulated_servers import core
+from tests.support.untested import REPORTS
 
 
 def setup_with(habits="", style="", **space):
     command = sys.executable, retrying_adapter.__file__
     options = ("habits", habits), ("style", style)
     adapter = Adapter(command=command, servers=3, options=options, step_timeout=60)
-    return AdapterSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True, **space))
+    checked = Setup(bounds=Bounds(), rules=True, **space)
+    return AdapterSetup(adapter=adapter, space=checked, allow_untested=REPORTS)
 
 
 @pytest.fixture(autouse=True)

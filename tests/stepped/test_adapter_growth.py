@@ -22,6 +22,7 @@ from raft_ref.tracing import kind_name
 from tests.stepped.test_conform_rules import ONE_TERM
 from tests.support.explorations import explore
 from tests.support.paths import TESTS
+from tests.support.untested import UNREPORTED
 
 TOY = TESTS / "peers/toy/adapter.py"
 LISTS = '"unobservable": [], "unsupported": [], "reports": REPORTS,'
@@ -86,6 +87,7 @@ def test_an_adapter_that_declares_nothing_is_checked_without_optional_fields(
         "1",
         "--json",
         str(report),
+        UNREPORTED,
         "--",
     ]
     assert run([*played, *toy(tmp_path, nothing, *silent)]) == 0

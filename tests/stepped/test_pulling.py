@@ -20,6 +20,7 @@ from model_check.stepped.schedules.writer import schedule_text
 from model_check.stepped.setup import AdapterSetup
 from tests.support import pulling_adapter
 from tests.support.schedules import played
+from tests.support.untested import REPORTS
 
 COMMAND = sys.executable, pulling_adapter.__file__
 POSITION = {"term": 2, "last_log_index": 3, "last_log_term": 1}
@@ -27,7 +28,12 @@ POSITION = {"term": 2, "last_log_index": 3, "last_log_term": 1}
 
 def campaign(kinds=("mutants",), **options):
     adapter = Adapter(command=COMMAND, servers=3, options=(*options.items(),), step_timeout=30)
-    setup = AdapterSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True), escalates=False)
+    setup = AdapterSetup(
+        adapter=adapter,
+        space=Setup(bounds=Bounds(), rules=True),
+        escalates=False,
+        allow_untested=REPORTS,
+    )
     return run_campaign(setup, selection.RunSelection(kinds=kinds, walks=50, workers=1))
 
 

@@ -13,6 +13,7 @@ from model_check.stepped.exploring.learner import Learner
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.setup import AdapterSetup
 from tests.support.paths import SUPPORT
+from tests.support.untested import REPORTS, UNREPORTED
 
 pytestmark = pytest.mark.expensive
 
@@ -32,7 +33,8 @@ def explored_by(command, bounds, means, network="replayable", **options) -> Conf
     options = tuple(options.items())
     adapter = Adapter(command=command, servers=bounds.servers, options=options, step_timeout=60)
     space = Setup(bounds=bounds, network=network, rules=True)
-    return conform(AdapterSetup(adapter=adapter, space=space, confirmed_walks=0), means=means)
+    setup = AdapterSetup(adapter=adapter, space=space, confirmed_walks=0, allow_untested=REPORTS)
+    return conform(setup, means=means)
 
 
 @pytest.fixture
@@ -126,5 +128,6 @@ def test_two_terms_test_the_commit_of_an_older_entry(terms, is_tested):
 
 
 def test_without_a_bound_on_terms_two_are_explored(capsys):
-    assert run(["conform", "explore", "--servers", "2", "--values", "1", "--", *LEFTOVERS]) == 0
+    bounds = "--servers", "2", "--values", "1"
+    assert run(["conform", "explore", *bounds, UNREPORTED, "--", *LEFTOVERS]) == 0
     assert "terms up to 2" in capsys.readouterr().out

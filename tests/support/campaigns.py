@@ -14,6 +14,7 @@ from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.setup import AdapterSetup
 from tests.support.explorations import valid
 from tests.support.paths import TESTS
+from tests.support.untested import REPORTS
 
 TOY = (sys.executable, str(TESTS / "peers/toy/adapter.py"))
 REFERENCE = (sys.executable, str(TESTS / "peers/reference/adapter.py"))
@@ -24,7 +25,7 @@ def setup(
 ) -> AdapterSetup:
     adapter = Adapter(command=command, servers=3, options=tuple(options.items()), step_timeout=60)
     space = Setup(bounds=Bounds(), network=network, max_in_flight=9, rules=True)
-    return AdapterSetup(adapter=adapter, space=space)
+    return AdapterSetup(adapter=adapter, space=space, allow_untested=REPORTS)
 
 
 def play_runs(

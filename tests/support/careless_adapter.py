@@ -56,6 +56,18 @@ class CarelessServer(ExampleServer):
             raise RuntimeError("no heartbeat")
         return [] if self.mistake == "never-replicates" else super().heartbeat_timeout()
 
+    def propose(self, command: str) -> list[Json]:
+        if self.mistake == "answers-early" and self.role == "leader":
+            index = len(self.log) + 1
+            self.answers.append({"command": command, "outcome": "committed", "index": index})
+        if self.mistake == "only-refuses" and self.role != "leader":
+            self.answers.append({"command": command, "outcome": "refused"})
+        return super().propose(command)
+
+    def write_answers(self) -> list[Json]:
+        answers = super().write_answers()
+        return [it for it in answers if self.mistake != "only-refuses" or "index" not in it]
+
     def deliver(self, source: int, payload: str) -> list[Json]:
         return [] if self.mistake == "deaf" else super().deliver(source, payload.split("#")[0])
 

@@ -14,6 +14,7 @@ from model_check.stepped.protocol.requests import encode_request
 from model_check.stepped.setup import AdapterSetup
 from tests.support import in_process
 from tests.support.paths import PEERS, SUPPORT
+from tests.support.untested import REPORTS
 
 PROGRAMS = {
     "toy": PEERS / "toy/adapter.py",
@@ -39,7 +40,8 @@ def setup_of(words: str, bounds: Bounds | None = None, **space) -> AdapterSetup:
         options=tuple(tuple(each.split("=")) for each in rest if "=" in each),
         step_timeout=60,
     )
-    return AdapterSetup(adapter=adapter, space=Setup(bounds=bounds, **{"rules": True} | space))
+    checked = Setup(bounds=bounds, **{"rules": True} | space)
+    return AdapterSetup(adapter=adapter, space=checked, allow_untested=REPORTS)
 
 
 @dataclass

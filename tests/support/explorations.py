@@ -19,6 +19,7 @@ from model_check.stepped.protocol.process import AdapterProcess
 from model_check.stepped.setup import AdapterSetup
 from spec import formats
 from tests.support.paths import SUPPORT, TESTS
+from tests.support.untested import REPORTS
 
 TOY = (sys.executable, str(TESTS / "peers/toy/adapter.py"))
 MISBEHAVING = (sys.executable, str(SUPPORT / "misbehaving.py"))
@@ -41,7 +42,8 @@ def explore(
         options=tuple(options.items()),
         step_timeout=step_timeout,
     )
-    setup = AdapterSetup(adapter=adapter, space=Setup(bounds=bounds, network=network))
+    space = Setup(bounds=bounds, network=network)
+    setup = AdapterSetup(adapter=adapter, space=space, allow_untested=REPORTS)
     return conform(setup, means=means, table=table)
 
 

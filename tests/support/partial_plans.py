@@ -3,6 +3,7 @@
 from dataclasses import replace
 
 from model_check.cli.main import run
+from model_check.plan.adapter.declared import DeclaredSubject
 from model_check.plan.search import LastingFaultRuns
 from model_check.plan.subject import Subject
 from model_check.plan.verdict import PlanResult
@@ -13,6 +14,7 @@ def use_only(monkeypatch, choose):
     plan = Subject.plan
     monkeypatch.setattr(Subject, "plan", lambda subject, depth: (*choose(plan(subject, depth)),))
     monkeypatch.setattr(PlanResult, "_without_effect", lambda _: ())
+    monkeypatch.setattr(DeclaredSubject, "report_adequacy", Subject.report_adequacy)
     monkeypatch.setattr("model_check.plan.execution.missed_situations", lambda *_: ())
 
 

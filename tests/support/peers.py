@@ -23,6 +23,7 @@ from spec.monitor.profiles import PROFILES
 from spec.properties import PROPERTY_NAMES
 from spec.rules import RULES_BY_ID
 from tests.support.paths import PEERS
+from tests.support.untested import REPORTS
 
 Build = Callable[..., tuple[str, ...]]
 
@@ -73,7 +74,9 @@ def explore(
         options=options,
         step_timeout=60,
     )
-    setup = AdapterSetup(adapter=adapter, space=space, profile=PROFILES[profile])
+    setup = AdapterSetup(
+        adapter=adapter, space=space, profile=PROFILES[profile], allow_untested=REPORTS
+    )
     return conform(setup, means=Means(eager=eager, reduce=reduce))
 
 
@@ -105,7 +108,11 @@ def play(
     space = Setup(bounds=bounds, network=network, max_in_flight=9, rules=True, ignored=ignored)
     adapter = Adapter(command=command, servers=servers, options=options, step_timeout=60)
     setup = AdapterSetup(
-        adapter=adapter, space=space, profile=PROFILES[profile], escalates=escalates
+        adapter=adapter,
+        space=space,
+        profile=PROFILES[profile],
+        escalates=escalates,
+        allow_untested=REPORTS,
     )
     workers = 1 if walks <= 100 else None  # they take longer to start than a few runs to play
     return run_campaign(setup, RunSelection(kinds=kinds, walks=walks, workers=workers))

@@ -2,3 +2,7 @@
 
 UNTESTED = "--allow-untested=ElectionSafety,LogMatching,LeaderCompleteness"
 UNTESTED_HISTORY = "--allow-untested=lost-write,stale-read"
+UNREPORTED = "--allow-untested=answers,applying"
+"""For an adapter that shows neither answers to clients nor what is applied."""
+REPORTS = frozenset({"answers", "applying"})
+"""The same, as `AdapterSetup.allow_untested`."""

@@ -274,7 +274,9 @@ def test_a_pass_says_how_large_its_runs_were(world, answer):
 
 def test_leaders_are_not_counted_if_nothing_shows_them(world, answer):
     world(other=WorldNotes().write(1, "v0001").read(1, "v0001").given())
-    assert "in virtual time, 3 committed entries" in flat(answer(0, CONFORM))
+    assert "--allow-untested applying " in flat(answer(4, CONFORM))
+    text = flat(answer(0, f"{CONFORM} --allow-untested applying"))
+    assert "in virtual time, 3 committed entries" in text
 
 
 def test_a_pass_says_if_no_run_has_shown_a_snapshot(world, answer):

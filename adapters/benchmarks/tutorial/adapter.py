@@ -29,7 +29,7 @@ class MyRaft(AdapterServer):
     fixed_servers = 3  # since SERVERS is a constant
 
     def __init__(self, node, nodes, options):
-        self.node = Node(node)
+        self.node, self.last_applied, self.last_answered = Node(node), 0, 0
 
     def handle(self, **event):
         return [described(message) for message in step(self.node, event)]
@@ -48,7 +48,18 @@ class MyRaft(AdapterServer):
 
     def restart(self):
         self.node = Node(self.node.id, *json.loads(durable(self.node)))
+        self.last_applied = self.last_answered = 0
         return []
+
+    def applied(self):  # what a state machine gets since the last call
+        log, first, self.last_applied = self.node.log, self.last_applied + 1, self.node.commit
+        new = range(first, self.node.commit + 1)
+        return [{"index": at, "term": log[at][0], "command": log[at][1]} for at in new]
+
+    def write_answers(self):  # as in `submit`, a client's command is done once it is committed
+        log, first, self.last_answered = self.node.log, self.last_answered + 1, self.node.commit
+        new = range(first, self.node.commit + 1)
+        return [{"index": at, "outcome": "committed", "command": log[at][1]} for at in new]
 
     def state(self):
         node = self.node

@@ -292,7 +292,8 @@ func (h *Host[M, E]) ReadReady(id, index uint64) { h.reads.Confirm(id, index) }
 func (h *Host[M, E]) ReadFailed(id uint64) { h.reads.Drop(id) }
 
 // Answer reports what the library has told the client of a command, such as a late refusal.
-// Without Features.OwnAnswers, the kit answers "committed" when the command's entry is applied.
+// Without Features.OwnAnswers, the kit answers "committed" when the command's entry is applied, and a
+// pass needs allow_untested = ["answers"] in raft-ref.toml.
 func (h *Host[M, E]) Answer(answer Answer) {
 	if answer.Outcome == Committed {
 		h.reveal(0, answer.Index)

@@ -224,6 +224,7 @@ func (s *setup[M, E]) declarations() protocol.Adapter {
 	}
 	f, node := s.features, s.prototype
 	declare(true, "", "applied redirect answers no_unknown_fetches")
+	declare(!f.OwnAnswers, "", "assumed_answers")
 	declare(!f.NewClustersOnly, "", "initial_snapshot")
 	declare(s.showsDisk(), "", "disk sole_voter_waits")
 	declare(s.diskFaults != 0, "", "restored")

@@ -250,7 +250,8 @@ impl<N: Node> Host<N> {
     }
 
     /// Reports what the library has told the client of a command, such as a late refusal. Without
-    /// [`Features::own_answers`], the kit answers `Committed` when the command's entry is applied.
+    /// [`Features::own_answers`], the kit answers `Committed` when the command's entry is applied,
+    /// and a pass needs `allow_untested = ["answers"]` in `raft-ref.toml`.
     pub fn answer(&self, answer: Answer) {
         let mut world = self.world();
         if let Answer::Committed { index, .. } = answer {

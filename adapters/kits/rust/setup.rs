@@ -177,6 +177,7 @@ impl<N: Node> Setup<N> {
             }
         };
         declare(true, "", "applied redirect answers no_unknown_fetches decode");
+        declare(!features.own_answers, "", "assumed_answers");
         declare(library.fingerprint.is_none(), "", "partial_fingerprints");
         declare(!features.new_clusters_only, "", "initial_snapshot");
         declare(self.shows_disk(), "", "disk sole_voter_waits");

@@ -14,8 +14,8 @@ constexpr int MAX_SERVERS = 15;
 
 /* List the fields of the state and the events that you cannot provide. */
 static json_t *about() {
-    return json_pack("{ss s[] s[] s[ss]}", "name", "example in C", "unobservable", "unsupported",
-                     "reports", "applied", "election_timer");
+    return json_pack("{ss s[] s[] s[sss]}", "name", "example in C", "unobservable", "unsupported",
+                     "reports", "applied", "answers", "election_timer");
 }
 
 static int number(json_t *o, const char *key) { return json_integer_value(json_object_get(o, key)); }
@@ -23,10 +23,17 @@ static const char *text(json_t *o, const char *key) { return json_string_value(j
 static bool is(const char *one, const char *other) { return strcmp(one, other) == 0; }
 
 static json_t *outbox; /* the messages of the current event */
+static json_t *answers; /* its answers to clients */
 static const char *timer; /* what that event has done to the election timer */
 
 /* Call this when your server resets its election timer, or do not report election_timer. */
 static void reset_timer() { timer = "reset"; }
+
+/* Call this when your server tells a client that its command is committed. */
+static void acknowledge(const char *command, int index) {
+    json_array_append_new(answers, json_pack("{ss ss si}", "command", command,
+                                             "outcome", "committed", "index", index));
+}
 
 struct server {
     int id, count, term, vote, commit, last_applied;
@@ -70,8 +77,12 @@ static void count_vote(struct server *s, int voter) {
 }
 
 static void advance_commit(struct server *s) {
-    for (int index = s->commit + 1; index <= last_index(s); index++)
-        if (has_majority(s, s->match, index) && term_at(s, index) == s->term) s->commit = index;
+    for (int index = s->commit + 1; index <= last_index(s); index++) {
+        if (has_majority(s, s->match, index) && term_at(s, index) == s->term) {
+            s->commit = index;
+            acknowledge(text(json_array_get(s->log, index - 1), "command"), index);
+        }
+    }
 }
 
 static void request_vote(struct server *s, int from, json_t *m) {
@@ -250,14 +261,15 @@ static json_t *answer(const char *type, json_t *request) {
     else if (is(type, "propose")) server_propose(s, text(request, "command"));
     else if (is(type, "deliver")) server_deliver(s, number(request, "from"), text(request, "payload"));
     else return unsupported("no such request");
-    return with_view(s, json_pack("{sO so ss}", "messages", outbox, "applied", server_applied(s),
-                                  "election_timer", timer));
+    return with_view(s, json_pack("{sO so sO ss}", "messages", outbox, "applied", server_applied(s),
+                                  "answers", answers, "election_timer", timer));
 }
 
 int main() {
     FILE *replies = fdopen(dup(STDOUT_FILENO), "w");
     dup2(STDERR_FILENO, STDOUT_FILENO); /* for all other output */
     outbox = json_array();
+    answers = json_array();
     for (json_t *request; (request = json_loadf(stdin, JSON_DISABLE_EOF_CHECK, nullptr));) {
         const char *type = text(request, "type");
         json_t *reply = json_pack("{ss+ sO}", "type", type, "_ok",
@@ -269,6 +281,7 @@ int main() {
         json_decref(reply);
         json_decref(request);
         json_array_clear(outbox);
+        json_array_clear(answers);
     }
     return 0;
 }

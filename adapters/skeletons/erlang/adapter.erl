@@ -13,10 +13,14 @@
 %% List the fields of the state and the events that you cannot provide.
 about() ->
     #{name => <<"example in Erlang">>, unobservable => [], unsupported => [],
-      reports => [applied, election_timer]}.
+      reports => [applied, answers, election_timer]}.
 
 %% Call this when your server resets its election timer, or do not report election_timer.
 reset_timer() -> put(election_timer, reset).
+
+%% Call this when your server tells a client that its command is committed.
+acknowledge(Command, Index) ->
+    put(answers, get(answers) ++ [#{command => Command, outcome => committed, index => Index}]).
 
 %% A server with an empty disk. The options are the values of --option.
 new(Id, Nodes, _Options) -> #s{id = Id, peers = Nodes -- [Id]}.
@@ -114,7 +118,10 @@ advance_commit(#s{log = Log} = S) ->
     Held = [length(Log) | maps:values(S#s.match)],
     Committed = [I || I <- Held, term_at(I, Log) =:= S#s.term,
                       is_majority([J || J <- Held, J >= I], S)],
-    S#s{commit = lists:max([S#s.commit | Committed])}.
+    Commit = lists:max([S#s.commit | Committed]),
+    [acknowledge(maps:get(command, lists:nth(I, Log)), I)
+     || I <- lists:seq(S#s.commit + 1, Commit), term_at(I, Log) =:= S#s.term],
+    S#s{commit = Commit}.
 
 %% --- the protocol: keep it ---
 
@@ -148,6 +155,7 @@ answer(crash, _, Cluster) -> {#{}, Cluster}; % nothing happens to a server until
 answer(Type, #{<<"node">> := Node} = Request, #{start := Start} = Cluster) ->
     S0 = maps:get(Node, Cluster),
     put(election_timer, kept),
+    put(answers, []),
     {Messages, S1} =
         case {Type, Request} of
             {reset, _} -> {[], Start(Node)};
@@ -159,7 +167,8 @@ answer(Type, #{<<"node">> := Node} = Request, #{start := Start} = Cluster) ->
             _ -> throw({unsupported, Type})
         end,
     {Applied, S} = applied(S1),
-    Reply = #{messages => Messages, applied => Applied, election_timer => get(election_timer)},
+    Reply = #{messages => Messages, applied => Applied, answers => get(answers),
+              election_timer => get(election_timer)},
     {with_view(S, Reply), Cluster#{Node := S}}.
 
 with_view(S, Reply) -> Reply#{state => state(S), fingerprint => fingerprint(S)}.

@@ -18,6 +18,7 @@ final class Adapter implements Protocol.Server {
           new Protocol.Description("example in Java", (id, snapshot) -> new Adapter(id, cluster));
       // Also list what you cannot provide, in adapter.unobservable and adapter.unsupported.
       adapter.reports.add("applied");
+      adapter.reports.add("answers");
       adapter.reports.add("election_timer");
       return adapter;
     });
@@ -77,6 +78,11 @@ final class Adapter implements Protocol.Server {
   /** Call this when your server resets its election timer, or do not report election_timer. */
   private void resetTimer() {
     out.electionTimer = "reset";
+  }
+
+  /** Call this when your server tells a client that its command is committed. */
+  private void acknowledge(String command, long index) {
+    out.answers.add(new Protocol.Answer(command, "committed", index, null));
   }
 
   // --- the example's Raft: replace it with calls of yours ---
@@ -163,7 +169,10 @@ final class Adapter implements Protocol.Server {
     for (int index = commit + 1; index <= log.size(); index++) {
       int holders = 1;
       for (int each : match.values()) holders += each >= index ? 1 : 0;
-      if (2 * holders > peers.size() + 1 && termAt(index) == term) commit = index;
+      if (2 * holders > peers.size() + 1 && termAt(index) == term) {
+        commit = index;
+        acknowledge(log.get(index - 1).command(), index);
+      }
     }
   }
 

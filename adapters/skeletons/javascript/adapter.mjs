@@ -7,7 +7,8 @@ import { createInterface } from "node:readline";
 
 // List the fields of the state and the events that you cannot provide.
 const ABOUT = {
-  name: "example in JavaScript", unobservable: [], unsupported: [], reports: ["applied", "election_timer"],
+  name: "example in JavaScript", unobservable: [], unsupported: [],
+  reports: ["applied", "answers", "election_timer"],
 };
 
 let timer; // what the current event has done to the election timer
@@ -15,6 +16,13 @@ let timer; // what the current event has done to the election timer
 // Call this when your server resets its election timer, or do not report election_timer.
 function resetTimer() {
   timer = "reset";
+}
+
+const answers = []; // those of the current event
+
+// Call this when your server tells a client that its command is committed.
+function acknowledge(command, index) {
+  answers.push({ command, outcome: "committed", index });
 }
 
 class Server {
@@ -112,7 +120,10 @@ class Server {
   #advanceCommit() {
     for (let index = this.commit + 1; index <= this.log.length; index++) {
       const holders = 1 + Object.values(this.match).filter((each) => each >= index).length;
-      if (2 * holders > this.peers.length + 1 && this.#termAt(index) === this.term) this.commit = index;
+      if (2 * holders > this.peers.length + 1 && this.#termAt(index) === this.term) {
+        this.commit = index;
+        acknowledge(this.log[index - 1].command, index);
+      }
     }
   }
 
@@ -166,7 +177,8 @@ async function answer(request) {
     default: return error(10, `no request ${request.type}`);
   }
   await new Promise(setImmediate); // promises that the event has resolved run to their end
-  return { messages: server.outbox.splice(0), applied: server.applied(), election_timer: timer, ...view(server) };
+  const reports = { applied: server.applied(), answers: answers.splice(0), election_timer: timer };
+  return { messages: server.outbox.splice(0), ...reports, ...view(server) };
 }
 
 const writeReply = process.stdout.write.bind(process.stdout);

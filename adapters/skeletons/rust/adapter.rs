@@ -15,6 +15,7 @@ fn main() -> std::io::Result<()> {
 #[derive(Debug, Default)]
 struct Raft {
     outbox: Vec<Message>,
+    answers: Vec<Answer>,
     timer: &'static str,
     id: Id,
     peers: Vec<Id>,
@@ -34,7 +35,7 @@ impl Server for Raft {
     /// List the fields and events that you cannot provide in `unobservable` and `unsupported`.
     /// `init.option` has the values of --option.
     fn configure(init: &mut Init) -> Result<(About, Self::Settings), String> {
-        let reports = vec!["applied", "election_timer"];
+        let reports = vec!["applied", "answers", "election_timer"];
         let about = About { name: "example in Rust", reports, ..About::default() };
         Ok((about, init.nodes.clone()))
     }
@@ -55,8 +56,9 @@ impl Server for Raft {
             _ => {}
         }
         let messages = std::mem::take(&mut self.outbox);
+        let answers = std::mem::take(&mut self.answers);
         let election_timer = std::mem::take(&mut self.timer);
-        Effects { messages, applied: self.apply(), election_timer, ..Effects::default() }
+        Effects { messages, applied: self.apply(), answers, election_timer, ..Effects::default() }
     }
 
     fn state(&self) -> State {
@@ -81,6 +83,11 @@ impl Raft {
     /// Call this when your server resets its election timer, or do not report election_timer.
     fn reset_timer(&mut self) {
         self.timer = "reset";
+    }
+
+    /// Call this when your server tells a client that its command is committed.
+    fn acknowledge(&mut self, command: String, index: u64, term: u64) {
+        self.answers.push(Answer::Committed { command, index, term });
     }
 
     // --- the rest of the example: delete it ---
@@ -192,6 +199,8 @@ impl Raft {
             let holders = 1 + self.matched.values().filter(|&&each| each >= index).count();
             if 2 * holders > self.peers.len() + 1 && self.term_at(index) == self.term {
                 self.commit = index;
+                let Entry { command, term, .. } = self.log[index as usize - 1].clone();
+                self.acknowledge(command.expect("the example appends only commands"), index, term);
             }
         }
     }

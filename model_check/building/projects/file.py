@@ -64,6 +64,7 @@ _EXAMPLES = {
     "quick_share": "0.25",
     **dict.fromkeys(("threads", "program", "rolling_upgrades"), "true"),
     "depth": '"quick"',
+    "allow_untested": '["answers"]',
     "allow_unproved": '["disk-errors"]',
     "loss": "false",
     "options": '{NAME = "VALUE"}',
@@ -105,6 +106,7 @@ class ConformTable(msgspec.Struct, frozen=True, kw_only=True):
     workers: int | None = None
     budget: _Text | float | None = None
     step_timeout: float | None = None
+    allow_untested: tuple[_Text, ...] | None = None
     allow_unproved: tuple[_Text, ...] | None = None
 
     @property

@@ -11,6 +11,7 @@ that: each missing field or event is listed with the number of them that it woul
 from collections.abc import Iterator
 from math import ceil
 
+from model_check.adequacy import ANSWERS, APPLYING, OPTION
 from model_check.building.target import target_of
 from model_check.conform.answer.failure import failure_replay, remedy_row
 from model_check.explain.commands import describe_command
@@ -23,6 +24,8 @@ from model_check.stepped.self_test.visibility import Visibility
 
 _HIDDEN_WITHOUT = {"answers": "wrong answers to clients' writes"}
 """The behaviour that is unchecked without each optional field on which no mutant depends."""
+_WAIVERS = {"answers": ANSWERS, "applied": APPLYING}
+"""The fields that a pass needs, each with the name by which a user does without it."""
 _LACKING = {
     "answers": "reports of answers to clients (answers)",
     "applied": "reports of applied entries (applied)",
@@ -115,4 +118,7 @@ def _visibility_rows(visible: Visibility) -> Iterator[Row]:
         examples = f", such as {bugs[0]}" if bugs else ""
         hidden = f"{len(bugs) or 'none'} of them{examples}"
         capability = _LACKING.get(name, name)
-        yield "lacks", f"{capability}, which hides {_HIDDEN_WITHOUT.get(name, hidden)}"
+        text = f"{capability}, which hides {_HIDDEN_WITHOUT.get(name, hidden)}"
+        if name in _WAIVERS:
+            text += f"; without them, conform passes only with {OPTION} {_WAIVERS[name]}"
+        yield "lacks", text

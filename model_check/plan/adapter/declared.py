@@ -32,6 +32,7 @@ from model_check.stepped.self_test.visibility import visibility
 from model_check.stepped.servers.adapter import provided_events
 from model_check.stepped.setup import AdapterSetup, unjudged
 from model_check.stepped.simulation.search import can_simulate
+from model_check.stepped.unreported import unreported
 from model_check.support.caller import for_caller
 from raft_ref import ContactLost, ReadRequest
 from raft_ref.support.text import printable
@@ -147,6 +148,10 @@ class DeclaredSubject(Subject[ReplayedViolation]):
             bounded=self._ruled_out,
             unjudged=unjudged(space, self.tested.hidden),
         )
+
+    def report_adequacy(self, reached: Collection[str]) -> Adequacy:
+        """Return whether the adapter has left out the answers to clients, or the applying."""
+        return unreported(self.given, reached)
 
     def scene_adequacy(self, missed: Sequence[Scene]) -> Adequacy:
         """Return the checked properties that rest on one of the ``missed`` scenes."""

@@ -59,6 +59,7 @@ from model_check.stepped.exploring.witness import WitnessResult, find_witness
 from model_check.stepped.protocol.declarations import StateField
 from model_check.stepped.protocol.observed import AdapterReplay, describe_undelivered
 from model_check.stepped.setup import AdapterSetup, ConformanceVerdict, judgeable, judged_vacuously
+from model_check.stepped.unreported import unreported
 from model_check.support.deadline import REPLAY_GRACE
 from model_check.support.garbage import without_garbage_collection
 from spec.milestones import OLDER_TERM_ACKNOWLEDGED
@@ -119,7 +120,8 @@ class Conformance(AdapterResult):
             unjudged=self.unjudged,
         )
         found = exploration_shortfalls(reached, self.hidden) or untested(tested)
-        return *open_questions(setup.fallbacks), *found
+        lacking = unreported(setup, reached, is_exhaustive=True)
+        return *open_questions(setup.fallbacks), *(found or untested(lacking))
 
     @property
     def vacuous(self) -> dict[str, tuple[str, ...]]:

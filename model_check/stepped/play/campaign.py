@@ -31,7 +31,13 @@ from model_check.stepped.confirming.fallbacks import needs_escalation
 from model_check.stepped.confirming.finding import ReplayedViolation, verdict_on
 from model_check.stepped.confirming.reader import StepReader
 from model_check.stepped.confirming.result import AdapterResult
-from model_check.stepped.coverage import Coverage, Shortfall, open_questions, play_shortfalls
+from model_check.stepped.coverage import (
+    Coverage,
+    Shortfall,
+    open_questions,
+    play_shortfalls,
+    untested,
+)
 from model_check.stepped.exploring.escalation import escalation
 from model_check.stepped.play.player import Player
 from model_check.stepped.play.recording import RecordingDriver
@@ -40,6 +46,7 @@ from model_check.stepped.play.shortening import confirmed_finding
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.setup import AdapterSetup, ConformanceVerdict, judged_vacuously, unjudged
+from model_check.stepped.unreported import unreported
 from model_check.support.deadline import Deadline
 from model_check.support.worker_processes import leaving_interrupts_to_the_parent, workers
 from raft_ref import ElectionTimeout
@@ -80,7 +87,8 @@ class Campaign(AdapterResult):
             return ()
         setup = self.setup
         found = play_shortfalls(self.progress, self.hidden, setup.space, setup.allow_untested)
-        return *open_questions(setup.fallbacks), *found
+        lacking = untested(unreported(setup, self.progress.reached))
+        return *open_questions(setup.fallbacks), *found, *lacking
 
     @property
     def vacuous(self) -> dict[str, tuple[str, ...]]:

@@ -123,6 +123,11 @@ class Adapter:
         return self.runs_test_class
 
     @property
+    def is_shipped(self) -> bool:
+        """Whether it is raft-ref's own adapter for a library, and not the user's."""
+        return False
+
+    @property
     def initial_voters(self) -> frozenset[NodeId]:
         """The voters at the start."""
         return frozenset(range(1, (self.voters or self.servers) + 1))

@@ -80,11 +80,14 @@ STRICT_TIMER = "strict_timer"
 """The timer works as in etcd raft. Each answered request of the leader, granted vote and candidacy
 must reset it, also at non-voters. Other servers' pre-votes, replies and harmless messages must not,
 unless they change the term or role."""
+ASSUMED_ANSWERS = "assumed_answers"
+"""With ``answers``: the adapter itself says ``committed`` when a client's command is applied. That
+is checked, but does not show what the Raft answers."""
 CAPABILITIES = (
     *(SOLE_VOTER_WAITS, INITIAL_SNAPSHOT, REPEAT, WIDE_LIMITS, MEMBERS_ON_ARRIVAL, SPLIT_WRITES),
     *(ELECTION_TIMER, STRICT_TIMER, DECODE),
     *(RESENDS_SNAPSHOTS, ANSWERS_EVERY_READ, NO_UNKNOWN_FETCHES, PARTIAL_FINGERPRINTS),
-    *(SLOW_START, RECOVERS_FROM_ERRORS, REPAIRS_DAMAGE, RESTORED),
+    *(SLOW_START, RECOVERS_FROM_ERRORS, REPAIRS_DAMAGE, RESTORED, ASSUMED_ANSWERS),
 )
 
 # The names that the checker itself adds to `InitOk.provided`.

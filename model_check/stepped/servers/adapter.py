@@ -46,6 +46,7 @@ from model_check.stepped.protocol import core as core_adapter
 from model_check.stepped.protocol.cluster import Cluster
 from model_check.stepped.protocol.declarations import (
     ANSWERS_EVERY_READ,
+    ASSUMED_ANSWERS,
     EVENT_TYPES,
     INITIAL_SNAPSHOT,
     NO_UNKNOWN_FETCHES,
@@ -78,7 +79,7 @@ from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import EnvironmentEvent
 from spec.extensions.membership.unique_ids import UNIQUE_IDS
 from spec.extensions.timers.milestones import RESET_BY_REFUSED_CANDIDATE
-from spec.milestones import reachable_milestones
+from spec.milestones import STORE_REPORTED, WRITE_ACKNOWLEDGED, reachable_milestones
 from spec.monitor.checker import RuleChecker
 from spec.monitor.profiles import ProfileError
 from spec.monitor.run import MonitoredStep
@@ -137,7 +138,13 @@ class AdapterServers(Servers[AdapterMessage]):
         self.setup = setup.space
         self.settings = tuple(setting.in_force for setting in self._free)
         # A *milestone* is a kind of step whose occurrence is recorded, such as an election.
-        noted = (RESET_BY_REFUSED_CANDIDATE,) if reader.initial[0].reports_timer else ()
+        reports = reader.init.reports
+        may_occur = {
+            RESET_BY_REFUSED_CANDIDATE: reader.initial[0].reports_timer,
+            WRITE_ACKNOWLEDGED: "answers" in reports and ASSUMED_ANSWERS not in reports,
+            STORE_REPORTED: setup.space.key_value,
+        }
+        noted = tuple(milestone for milestone in may_occur if may_occur[milestone])
         self.checks = Checks(
             checker=checker,
             properties=judgeable(setup.space.run_properties, reader.hidden)[0],

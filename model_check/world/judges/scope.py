@@ -12,6 +12,7 @@ from dataclasses import dataclass, field
 
 from msgspec.structs import astuple
 
+from model_check.adequacy import ANSWERS, APPLYING
 from model_check.support.advice import Advice
 from model_check.world.judges.notes import LeftOut, Omission, RunSizes
 from model_check.world.judges.records import Difference
@@ -105,6 +106,19 @@ class CheckScope:
                 problem = f"no run tests {lack.what}, since {lack.why}"
                 yield self.kit.with_advice(problem, lack.advice)
 
+    def unreported(self, *, is_program: bool) -> Iterator[tuple[str, Advice]]:
+        """Yield the names of `model_check.adequacy.OF_ADAPTER` that no run has shown, with advice.
+        The state machine of a program may show in its reads alone, as little else reaches it."""
+        if not self.checks["acknowledged writes"]:
+            yield ANSWERS, self._advice_on_writes
+        shows = ["applied entries", "applied index", "state machines", *["reads"] * is_program]
+        if not (any(self.checks[it] for it in shows) or "read-all" in self.has):
+            yield APPLYING, Advice("show-applying")
+
+    @property
+    def _advice_on_writes(self) -> Advice:
+        return Advice("show-writes") if "write" in self.has else Advice("define-write")
+
     @property
     def mostly_judges_messages(self) -> bool:
         """Whether the messages of nearly all runs were judged. A short run may have none."""
@@ -134,8 +148,7 @@ class CheckScope:
         elif not self.checks["reads"]:
             yield Omission(what="reads", advice=Advice("define-read"))
         if not self.checks["acknowledged writes"]:
-            advice = Advice("show-writes") if "write" in self.has else Advice("define-write")
-            yield Omission(what="acknowledged writes", advice=advice)
+            yield Omission(what="acknowledged writes", advice=self._advice_on_writes)
         if missing := [name for name in _STATE_PARTS if not self.checks[name]]:
             what = "states" if len(missing) == len(_STATE_PARTS) else listed(missing, 4)
             yield Omission(what=what, advice=_advice_on_state(missing, self.kit))

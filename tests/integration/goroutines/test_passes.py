@@ -17,8 +17,11 @@ from model_check.world import search
 from model_check.world.scenes import scene_of
 from tests.support.edits import edits_in
 from tests.support.go_world import WorldBuilder
+from tests.support.untested import UNREPORTED
 
 pytestmark = pytest.mark.skipif(not shutil.which("go"), reason="needs go")
+
+CONFORM = "conform --workers 1 --depth quick --stop-at-first --save-schedule ./"
 
 
 @pytest.fixture(scope="module")
@@ -38,7 +41,7 @@ def check(harness, tmp_path, monkeypatch, capsys):
     target = replace(target, has_threads=True, runs_in_world=True)
     monkeypatch.setattr(LibraryOptions, "target", target)
 
-    def check(case, command="conform --workers 1 --depth quick --stop-at-first --save-schedule ./"):
+    def check(case, command=f"{CONFORM} {UNREPORTED}"):
         monkeypatch.setenv("CASE", case)
         run([*command.split(), "--json", "-"])
         printed = capsys.readouterr()
@@ -69,6 +72,13 @@ def test_a_correct_raft_passes_with_any_glue_that_can_show_the_damage(check, cas
     report = check(case)
     assert (report["verdict"], report["doubts"]) == ("conforms", [])
     assert len(report["controls"]) == 2 + ("read" in case)
+
+
+def test_glue_that_shows_neither_answers_nor_applying_earns_no_pass(check):
+    report = check("no-messages state propose", CONFORM)
+    (reason,) = report["doubts"]
+    assert report["verdict"] == "inconclusive"
+    assert all(it in reason for it in ("give Write", "s.ApplyAt", "untested answers,applying"))
 
 
 @pytest.mark.parametrize(

@@ -40,6 +40,7 @@ EDITS = {
         'Library::new("example in Rust")': "variants::library()",
         ".flush(Self::flush)": "",
         ".disk_faults([WriteErrors, SyncErrors, ReadErrors, ReorderedWrites])": "",
+        "own_answers: true,": "",
         "raft: Raft,": "raft: Raft, elapsed: u64,",
         "Self { host, raft }": "Self { host, raft, elapsed: 0 }",
         "self.raft.step(": "self.elapsed = 0; self.raft.step(",

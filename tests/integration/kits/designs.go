@@ -45,6 +45,7 @@ func runDesignWith[N designNode](wrap func(*design) N) {
 	}
 	library.Features = func(s kit.Settings) kit.Features {
 		f := features(s)
+		f.OwnAnswers = false
 		f.PreVote, f.EmptyCommands, f.AppliesAtOnce = has("pre-vote"), has("empty-commands"), has("at-once")
 		return f
 	}

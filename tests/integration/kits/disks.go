@@ -28,6 +28,7 @@ func runStoring[N storingNode](start func(*host) N) {
 		DescribeMessage: describeMessage, DescribeEntry: describeEntry}
 	library.Features = func(s kit.Settings) kit.Features {
 		f := features(s)
+		f.OwnAnswers = false
 		f.DurableMachine = has("durable-machine")
 		f.RecoversFromErrors, f.RepairsDamage = has("recovers"), has("repairs")
 		return f

@@ -52,7 +52,8 @@ CORRECTED = [
 @pytest.fixture
 def exit_codes(variants):  # noqa: F811
     def exit_codes(words):
-        flags = "--depth=quick", "--stop-at-first", "--", *variants, "disks", *words.split()
+        options = "--depth=quick", "--stop-at-first", "--allow-untested=answers"
+        flags = *options, "--", *variants, "disks", *words.split()
         return [run(["conform", f"--seed={seed}", *flags]) for seed in SEEDS]
 
     return exit_codes

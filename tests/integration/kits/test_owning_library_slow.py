@@ -27,4 +27,4 @@ def test_it_conforms_without_a_fingerprint(tmp_path, monkeypatch):
         text = Path(name).read_text("utf-8")
         assert old in text
         Path(name).write_text(text.replace(old, new), "utf-8")
-    assert run(["conform"]) == 0
+    assert run(["conform", "--allow-untested=answers"]) == 0

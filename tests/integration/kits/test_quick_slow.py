@@ -7,6 +7,7 @@ import pytest
 from tests.integration.packaging.projects import new_project
 from tests.integration.packaging.shell import succeed
 from tests.support.peers import PEERS
+from tests.support.untested import UNREPORTED
 
 pytestmark = pytest.mark.slow("quick")
 
@@ -25,4 +26,5 @@ def test_the_example_of_adapter_new_conforms(form, tmp_path):
 @pytest.mark.parametrize("peer", ["asyncio_raft", "threaded_raft"])
 def test_a_raft_on_the_python_kit_conforms(peer, tmp_path):
     adapter = sys.executable, PEERS / peer / "adapter.py", "Calls"
-    assert succeed([*QUICK, "--step-timeout=120", "--", *adapter], tmp_path).startswith("passed")
+    command = [*QUICK, UNREPORTED, "--step-timeout=120", "--", *adapter]
+    assert succeed(command, tmp_path).startswith("passed")

@@ -54,6 +54,7 @@ func runWith[N kit.Node[Message]](wrap func(variant) N) {
 	}
 	library.Features = func(s kit.Settings) kit.Features {
 		f := features(s)
+		f.OwnAnswers = false
 		f.MembersOnApply, f.StopsWhenRemoved, f.Sticky = true, true, has("unequal-features") && s.ID == 2
 		f.AppliesAtOnce, f.FollowerReads = has("at-once"), has("read-last")
 		f.EmptyCommands, f.EmptyChanges = has("empty"), has("empty")

@@ -25,6 +25,7 @@ from model_check.stepped.vectors.earlier_suites import check_earlier_suite, rele
 from model_check.stepped.vectors.reading import read_suite
 from model_check.support.deadline import Deadline
 from tests.migrations.stored_files import OPENINGS, enter_copy, opening
+from tests.support.untested import UNREPORTED
 
 
 @pytest.fixture
@@ -56,7 +57,7 @@ PROTOCOL_OF_D06E224 = {
 def test_an_adapter_of_d06e224_gets_only_its_requests(enter):
     enter("d06e224")
     Path("adapter").write_text("#!/bin/sh\ntee requests.$$ | python3 adapter.py.txt\n")
-    line = "conform play --schedules partitions --walks 5 --workers 1 -- ./adapter"
+    line = f"conform play --schedules partitions --walks 5 --workers 1 {UNREPORTED} -- ./adapter"
     assert run(line.split()) == 0
     texts = (path.read_text().rpartition("\n")[0] for path in Path().glob("requests.*"))
     requests = [json.loads(line) for text in texts for line in text.splitlines()]

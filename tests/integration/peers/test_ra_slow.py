@@ -41,6 +41,7 @@ def test_its_bug_needs_a_whole_batch(ra: str) -> None:
 
 def test_its_pre_votes_are_judged(ra: str, capsys: pytest.CaptureFixture[str]) -> None:
     options = "--network fifo --max-in-flight 9 --profile ra --schedules elections --walks 50"
+    options += " --allow-untested answers,applying"
     assert (
         run(["conform", "play", *options.split(), "--option=basic=true", "--json", "-", "--", ra])
         == 0

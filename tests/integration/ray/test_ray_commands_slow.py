@@ -47,7 +47,7 @@ def test_other_commands_report_the_same(words: str) -> None:
     ("words", "version", "code"),
     [
         ("conform explore --max-log 0 --restarts --max-restarts 1", "0.3.11", 1),
-        ("conform play --schedules random --walks 50", "0.3.17", 0),
+        ("conform play --schedules random --walks 50 --allow-untested answers", "0.3.17", 0),
     ],
 )
 def test_pysyncobj_gets_the_same_report(words: str, version: str, code: int, build: Build) -> None:

@@ -34,6 +34,7 @@ final class Faults implements Protocol.Server {
     int last = raft.log.size();
     long term = raft.termAt(last);
     raft.handle(event, out);
+    out.answers.clear(); // it has its own, by an option
     if (raft.termAt(last) != term) {
       hasTruncated = true;
       strike(out);

@@ -18,6 +18,7 @@ impl Server for Faulty {
     fn configure(init: &mut Init) -> Result<(About, Self::Settings), String> {
         let (mut about, nodes) = Raft::configure(init)?;
         let answers = init.option::<String>("answers")?.is_some();
+        about.reports.retain(|&it| it != "answers");
         if answers {
             about.reports.extend(["answers", "redirect"]);
         }
@@ -36,6 +37,7 @@ impl Server for Faulty {
         let last = self.raft.last_index();
         let term = self.raft.term_at(last);
         let mut out = self.raft.handle(event.clone());
+        out.answers.clear(); // it has its own, by an option
         if self.raft.term_at(last) != term {
             self.has_truncated = true;
             self.strike(&mut out);

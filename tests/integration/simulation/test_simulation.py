@@ -36,6 +36,7 @@ from tests.support.explorations import skip_waiting
 from tests.support.libraries import report_on, require_tools
 from tests.support.paths import ROOT
 from tests.support.surveys import guided
+from tests.support.untested import UNREPORTED
 
 SEARCH = replace(next(simulations()), bounds=Bounds(), steps=500, simulation_seconds=0.6)
 
@@ -73,7 +74,8 @@ def conform(faulty, monkeypatch, capsys):
     def check(*options, plan=(SEARCH,)):
         monkeypatch.setattr("model_check.plan.subject.Subject.plan", lambda *_: plan)
         capsys.readouterr()
-        code = run(["conform", "--workers=1", "--json=report.json", *options, "--", str(faulty)])
+        flags = "--workers=1", "--json=report.json", UNREPORTED
+        code = run(["conform", *flags, *options, "--", str(faulty)])
         return code, capsys.readouterr().out, json.loads(Path("report.json").read_bytes())
 
     return check

@@ -88,7 +88,7 @@ impl kit::Node for Node {
 
     fn configure(settings: &mut Settings) -> (Config, Features) {
         let (config, features) = Template::configure(settings);
-        (config, Features { applies_at_once: true, ..features })
+        (config, Features { applies_at_once: true, own_answers: false, ..features })
     }
 
     fn start(host: Host<Self>, config: &Config) -> Self {
