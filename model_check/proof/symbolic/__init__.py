@@ -4,8 +4,8 @@ Python itself runs the code, so classes, mutation, aliases and exceptions mean w
 Numbers, flags and lists that depend on unknowns are *stand-ins*. Code that might see a stand-in
 without being followed is refused.
 
-- `importing` has each module rewritten, by `rewriting`, `expressions` and `variables`. The new code
-  calls `hooks`, among them those for `patterns`.
+- `importing` has each module rewritten, by `rewriting`, `expressions`, `comprehensions` and
+  `variables`. The new code calls `hooks`, among them those for `patterns` and `handlers`.
 - `execution` explores the paths. `prover` decides which are possible, and `solver` finds examples.
   Both use the `instances` of quantifiers over the terms of `formulas`.
 - `errors` refuses each exception that Python itself would not raise.
@@ -20,7 +20,8 @@ without being followed is refused.
 - `heap` turns live `objects` into immutable `descriptions`, and back. `sameness` compares those,
   `merging` joins them, and `opaques` drops their content. `branches` uses them to merge paths, and
   `loops` with `loop_heads` to summarise a loop of unknown length.
-- `calls` decides what a call runs. `classes` redirects the calls that Python makes itself.
+- `calls` decides what a call runs, with `enums` and `refused_calls`. `classes` redirects the calls
+  that Python makes itself.
 - `library` lists the models of Python's library. They are in `built_ins`, `operations`, `texts`,
   `copies`, `loggers` and `methods`; and in `python_models`, `python_iterators`, `python_sorting`,
   `python_objects` and `python_containers`, with their `primitives`.

@@ -4,16 +4,15 @@ Rewritten code may call rewritten code, and what `library` lists. Every other ca
 no code that the prover has not seen can read a stand-in, a clock or a file.
 """
 
+import dataclasses
 import operator
 import os
 import re
-import sys
-from collections import OrderedDict, deque
+from collections import OrderedDict, defaultdict, deque
 from collections.abc import Callable
-from dataclasses import dataclass
-from enum import Enum, EnumType, Flag
-from functools import _lru_cache_wrapper, partial, reduce
-from inspect import CO_VARARGS
+from enum import EnumType
+from functools import _lru_cache_wrapper, cache, partial, reduce
+from inspect import CO_VARARGS, getattr_static, signature
 from types import (
     BuiltinFunctionType,
     FunctionType,
@@ -22,20 +21,23 @@ from types import (
     MethodType,
     MethodWrapperType,
     ModuleType,
+    SimpleNamespace,
     WrapperDescriptorType,
 )
-from typing import Any, NewType, get_origin, is_typeddict
+from typing import Any, NewType, is_typeddict
 
 from model_check.proof.symbolic import environment, library, methods, texts
-from model_check.proof.symbolic.classes import is_rewritten, prepare_class
+from model_check.proof.symbolic.classes import REWRITTEN, is_rewritten, prepare_class
 from model_check.proof.symbolic.descriptions import AnyOrder, Constant, Rows
 from model_check.proof.symbolic.encodings import BYTES, Encoded
+from model_check.proof.symbolic.enums import member_of
 from model_check.proof.symbolic.environment import Source
-from model_check.proof.symbolic.errors import deliberate, real_call
+from model_check.proof.symbolic.errors import real_call
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.heap import copy_described, is_constant
-from model_check.proof.symbolic.iteration import PRODUCER, as_generated
-from model_check.proof.symbolic.keys import MISSING, key_among
+from model_check.proof.symbolic.identities import identical
+from model_check.proof.symbolic.iteration import PRODUCER, as_generated, require_restorable
+from model_check.proof.symbolic.keys import MISSING
 from model_check.proof.symbolic.lists import sequence
 from model_check.proof.symbolic.objects import is_constructor, is_generated, is_transparent
 from model_check.proof.symbolic.operations import (
@@ -44,14 +46,26 @@ from model_check.proof.symbolic.operations import (
     is_stand_in,
     item,
     require_changeable,
+    spliced,
     wrapped,
 )
-from model_check.proof.symbolic.orders import refuse_order
-from model_check.proof.symbolic.scalars import Choice, decided
+from model_check.proof.symbolic.orders import refuse_order, require_order
+from model_check.proof.symbolic.own_operators import is_of_library
+from model_check.proof.symbolic.primitives import refuse_arguments
+from model_check.proof.symbolic.refused_calls import RefusedCall, refused
+from model_check.proof.symbolic.scalars import decided
 from model_check.proof.symbolic.unknown_methods import codec_of
 
 _OWN_FOLDER = os.path.dirname(__file__)
-_OBJECT_METHODS = ("__init__", "__init_subclass__", "__getattribute__", "__new__", "__eq__")
+_OBJECT_METHODS = ("__init__", "__getattribute__", "__new__", "__eq__")
+_SPECIAL_OF_SCALARS = re.compile(r"__(contains|eq|ge|getitem|gt|le|len|lt|ne|repr|str)__")
+_COLLECTING = (dict, tuple, SimpleNamespace)
+_MAPPINGS = (dict, OrderedDict, defaultdict)
+_KEYWORDS: dict[Any, set[str]] = {
+    **{each: {"default", "key"} for each in (max, min)},
+    **{each: {"encoding", "errors"} for each in (bytes, str)},
+    deque: {"iterable", "maxlen"},
+}
 _OF_NAMED_TUPLES = tuple(f"namedtuple.<locals>.{it}" for it in ("_asdict", "_make", "_replace"))
 
 
@@ -76,11 +90,15 @@ def _replacement(function: Any) -> Any:
     own = function.__func__ if kind is MethodType else function
     if type(own) is FunctionType:
         code = own.__code__
-        if code.co_filename in RUN.files:
+        if id(code) in REWRITTEN:
             return partial(_generator, function) if PRODUCER in code.co_varnames else function
         # The methods that `environment` gives to `random.Random` draw real numbers.
         if code.co_filename.startswith(_OWN_FOLDER) and code.co_filename != environment.__file__:
             return function
+        if function is dataclasses.replace:
+            return _replaced
+    if kind is type or (kind is BuiltinFunctionType and type(function.__self__) is ModuleType):
+        return _of_global(function)
     if is_stand_in(function):
         return function
     if kind is Source:
@@ -88,8 +106,21 @@ def _replacement(function: Any) -> Any:
     if kind is partial:
         return partial(callee(function.func), *function.args, **function.keywords)
     if callable(function) and type(kind.__call__) is FunctionType and is_transparent(kind):
-        return callee(function.__call__)
+        return callee(getattr_static(kind, "__call__").__get__(function, kind))
     return _of_library(function)
+
+
+def class_of(value: Any) -> Any:
+    """The attribute ``__class__``, which a class of the user's may define."""
+    kind = library.models()[type](value)
+    return real_call(getattr, value, "__class__") if kind is type(value) else kind
+
+
+def call_with_all(function: Any, values: Any, /, **keywords: Any) -> Any:
+    """A call whose only positional argument has a ``*``."""
+    if type(values) is tuple:
+        return real_call(function, *values, **keywords)
+    return call_with_items(function, *spliced(values), **keywords)
 
 
 def call_with_items(function: Any, /, *items: Any, **keywords: Any) -> Any:
@@ -100,8 +131,8 @@ def call_with_items(function: Any, /, *items: Any, **keywords: Any) -> Any:
         refuse_order()
     if Rows not in kinds:
         return real_call(function, *items, **keywords)
-    is_wrapped = type(function) is partial and function.func in (_modelled, _generator)
-    own = function.args[-1] if is_wrapped else function
+    wrapper = (function.func, len(function.args)) if type(function) is partial else None
+    own = function.args[-1] if wrapper in ((_modelled, 2), (_generator, 1)) else function
     is_method = type(own) is MethodType
     own = own.__func__ if is_method else own
     takes_rows = (
@@ -119,13 +150,33 @@ def _generator(function: Callable[..., Any], /, *arguments: Any, **keywords: Any
 
 def _modelled(function: Any, model: Any, /, *arguments: Any, **keywords: Any) -> Any:
     """Call a model. If it lacks a parameter, that is no error for the user's code to catch."""
+    if keywords and not _takes(function, *keywords):
+        refuse_arguments(function.__name__)
     try:
         return as_generated(model(*arguments, **keywords))
     except TypeError as error:
         if error.__traceback__ and error.__traceback__.tb_next:  # the model has begun to run
             raise
-        what = f"`{function.__name__}` with these arguments"
-        RUN.refuse(what, "Call it in its plainest form.")
+        refuse_arguments(function.__name__)
+
+
+@cache
+def _takes(function: Any, *keywords: str) -> bool:
+    """Whether a function of the library takes these keywords. Its model may take further ones."""
+    try:
+        signature(function).bind_partial(**dict.fromkeys(keywords))
+    except TypeError:
+        return False
+    except ValueError:  # Python does not tell its parameters
+        return function in _MAPPINGS or {*keywords} <= _KEYWORDS.get(function, set())
+    return True
+
+
+def _replaced(thing: Any, /, **changes: Any) -> Any:
+    """`dataclasses.replace`, which calls the class of an object."""
+    if type(maker := callee(type(thing))) is RefusedCall:
+        RUN.refuse(maker.what, maker.remedy)
+    return real_call(dataclasses.replace, thing, **changes)
 
 
 def _of_library(function: Any) -> Any:
@@ -135,11 +186,11 @@ def _of_library(function: Any) -> Any:
         return partial(_modelled, function, model)
     if not callable(function) or any(function is each for each in library.TRANSPARENT):
         return function
-    if isinstance(function, GenericAlias) or isinstance(get_origin(function), type):
-        return callee(get_origin(function))
+    if type(function) is GenericAlias and function.__origin__ in library.models():
+        return callee(function.__origin__)
     if isinstance(function, NewType):
         return function
-    if isinstance(function, type):
+    if issubclass(type(function), type):
         return _of_class(function)
     if isinstance(function, operator.attrgetter | operator.itemgetter):
         return partial(_got, function)
@@ -150,6 +201,10 @@ def _of_library(function: Any) -> Any:
     if type(function) is MethodType:
         return partial(callee(function.__func__), function.__self__)
     return _of_function(function)
+
+
+_of_global = cache(_of_library)
+"""`_of_library` for a class or a built-in function, whose replacement never changes."""
 
 
 def _got(getter: Any, thing: Any) -> Any:
@@ -180,7 +235,7 @@ def _of_function(function: Any) -> Any:
     if is_generated(function) and function.__name__ in ("__init__", "__eq__"):
         return partial(methods.natively, function)
     if type(function) is not FunctionType:
-        return _refuse(function)
+        return refused(function)
     origin = function.__globals__.get("__name__"), function.__code__.co_qualname
     if origin[0] == "collections" and origin[1] in _OF_NAMED_TUPLES:
         return partial(methods.natively, function)
@@ -190,13 +245,13 @@ def _of_function(function: Any) -> Any:
     return (
         function
         if is_manager and is_rewritten(vars(function)["__wrapped__"])
-        else _refuse(function)
+        else refused(function)
     )
 
 
 def _dispatched(function: Any, value: Any, /, *arguments: Any, **keywords: Any) -> Any:
     """Call a function with `functools.singledispatch`."""
-    own = function.dispatch(library.models()[type](value))
+    own = function.dispatch(class_of(value))
     return RUN.models.called(own, value, *arguments, **keywords)
 
 
@@ -215,24 +270,45 @@ def _of_method(method: Any, owner: Any) -> Any:
         return partial(texts.joined if name == "join" else texts.by_template, owner)
     if name == "encode" and type(owner) is str and owner in RUN.sampled_texts:
         return partial(_encoded_command, owner)
-    if (
-        isinstance(owner, str | bytes | int | float | re.Pattern | re.Match)
-        and name != "format_map"
-    ):
+    is_pure = name != "format_map" and (name[0] != "_" or _SPECIAL_OF_SCALARS.fullmatch(name))
+    if is_pure and isinstance(owner, str | bytes | int | float | re.Pattern | re.Match):
         return partial(library.on_known_values, method)
-    return _of_object(method, owner) if name in _OBJECT_METHODS else _refuse(method)
+    return _of_object(method, owner) if name in _OBJECT_METHODS else refused(method)
 
 
 def _of_object(method: Any, owner: Any) -> Any:
     """The replacement of a method that a class of the user's may inherit, and reach by `super`."""
     kind = owner if isinstance(owner, type) else type(owner)
     if is_stand_in(owner) or not (issubclass(kind, BaseException) or is_transparent(kind)):
-        return _refuse(method)
-    if method.__name__ == "__init__":
-        RUN.require_writable(owner)
-    if method.__name__ == "__getattribute__":
-        return lambda name: attributes(owner) if name == "__dict__" else real_call(method, name)
-    return method
+        return refused(method)
+    match method.__name__:
+        case "__new__":
+            return partial(_new, method)
+        case "__init__":
+            RUN.require_writable(owner)
+            return partial(_collecting, method) if issubclass(kind, _COLLECTING) else method
+        case "__eq__" if method.__objclass__ is object:
+            return lambda other, /: identical(owner, other) or NotImplemented
+        case "__eq__":
+            return lambda other, /: other.refuse() if is_stand_in(other) else method(other)
+        case _ if is_of_library(kind) or not is_transparent(kind):
+            return refused(method)
+        case _:
+            return lambda name: attributes(owner) if name == "__dict__" else real_call(method, name)
+
+
+def _new(method: Any, kind: Any, /, *arguments: Any, **keywords: Any) -> Any:
+    """Call a ``__new__`` that is written in C."""
+    if type(maker := callee(kind)) is RefusedCall:
+        RUN.refuse(maker.what, maker.remedy)
+    return _collecting(method, kind, *arguments, **keywords)
+
+
+def _collecting(function: Any, /, *arguments: Any, **keywords: Any) -> Any:
+    """Call a constructor that may go through its arguments in C."""
+    for each in arguments:
+        require_restorable(require_order(each))
+    return real_call(function, *arguments, **keywords)
 
 
 def _from_keys(kind: type, keys: Any, value: Any = None, /) -> Any:
@@ -256,84 +332,35 @@ def _cached(function: Any, /, *arguments: Any, **keywords: Any) -> Any:
         RUN.refuse(f"a cache on {function.__qualname__}", "Remove the cache.")
     with RUN.plainly():  # the cache may hold a result from before the module's last statement
         kept = function(*arguments, **keywords)
-    if copy_described(kept) != copy_described(result):
-        RUN.refuse(f"a stale cache on {function.__qualname__}", "Remove the cache.")
+    use = function.cache_info()  # a full cache may have dropped such a result
+    if use.currsize == use.maxsize or copy_described(kept) != copy_described(result):
+        RUN.refuse(f"a stale or full cache on {function.__qualname__}", "Remove the cache.")
     RUN.path.is_exact = was_exact
     return result
 
 
 def _of_class(kind: type) -> Any:
     if type(kind) is EnumType:
-        return partial(_member, kind)
+        return partial(member_of, kind)
     if issubclass(kind, BaseException) and not hasattr(kind, "__del__"):
+        if dataclasses.is_dataclass(kind):
+            prepare_class(kind)
         return _os_error if kind is OSError else kind
     if is_typeddict(kind):
         return callee(dict)
     maker: object = type(kind).__call__
     is_made_plainly = maker is type.__call__ or is_rewritten(maker)
-    if not (is_transparent(kind) and is_made_plainly):
-        return _refuse(kind)
+    # The prover itself reads such attributes as ``__class__``, which must run no code.
+    is_read_plainly = type(kind.__getattribute__) is not FunctionType and not any(
+        "__class__" in vars(base) and not is_of_library(base) for base in kind.__mro__
+    )
+    if not (is_transparent(kind) and is_made_plainly and is_read_plainly):
+        return refused(kind)
     prepare_class(kind)
-    return kind
+    is_collecting = issubclass(kind, _COLLECTING) and not hasattr(kind, "_fields")
+    return partial(_collecting, kind) if is_collecting else kind
 
 
 def _os_error(*arguments: Any) -> OSError:
     """An `OSError`. The number before its text chooses its class."""
     return OSError(decided(arguments[0]), *arguments[1:]) if arguments[1:] else OSError(*arguments)
-
-
-def _member(kind: Any, value: Any) -> Any:
-    """Call an `Enum`."""
-    if type(value) is Choice:
-        value = value.decided()
-    if is_stand_in(value) and not issubclass(kind, Flag):
-        _require_no_aliases(kind)
-    found = key_among([each._value_ for each in kind], value) if is_stand_in(value) else value
-    if found is not MISSING:
-        return real_call(kind, found)
-    if kind._missing_.__func__ is not vars(Enum)["_missing_"].__func__:
-        return real_call(kind, decided(value))
-    raise deliberate(ValueError(f"the value is not a valid {kind.__name__}"))
-
-
-def _require_no_aliases(kind: Any) -> None:
-    """Refuse an `Enum` that finds its members by other values than their own."""
-    known = [(id(value), id(member)) for value, member in kind._value2member_map_.items()]
-    if kind._unhashable_values_ or known != [(id(each._value_), id(each)) for each in kind]:
-        RUN.refuse(f"a search of {kind.__name__}, which has further values", "Use a dict for them.")
-
-
-@dataclass(frozen=True, slots=True)
-class RefusedCall:
-    """Takes the place of a function that the symbolic run cannot follow."""
-
-    function: Any
-    what: str
-    remedy: str
-
-    def __call__(self, /, *arguments: Any, **keywords: Any) -> Any:
-        """Refuse. If refusals are only noted, run the function, to reach the code behind it."""
-        RUN.refuse_or_note(self.what, self.remedy)
-        if not is_constant((*arguments, *keywords.values())):
-            RUN.refuse(self.what, self.remedy)
-        with RUN.plainly():
-            return wrapped(real_call(self.function, *arguments, **keywords))
-
-
-def _refuse(function: Any) -> RefusedCall:
-    module = getattr(function, "__module__", None)
-    name = getattr(function, "__qualname__", type(function).__qualname__)
-    full_name = name if module in (None, "builtins") else f"{module}.{name}"
-    if isinstance(function, type) and issubclass(function, list | set | int | str | deque):
-        remedy = "Let the class keep such a value in an attribute, instead of inheriting from it."
-    elif getattr(sys.modules.get(module or ""), "__file__", None) in RUN.files:
-        remedy = (
-            "Let the class inherit only from plain classes, and have no `__del__`. Write each of "
-            "its properties and special methods as a plain function, without `functools.cache`."
-        )
-    else:
-        remedy = (
-            "The proof follows only Python code outside the standard library, and the functions "
-            "that the manual lists. Let the adapter replace this one by plain Python."
-        )
-    return RefusedCall(function, f"a call of `{full_name}`", remedy)

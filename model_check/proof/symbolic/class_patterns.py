@@ -5,6 +5,7 @@ Python runs a pattern in C. Its `isinstance` and its `getattr` do not go through
 
 from abc import ABCMeta
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from inspect import getattr_static
 from types import SimpleNamespace
 from typing import Any, Protocol
 
@@ -16,15 +17,20 @@ from model_check.proof.symbolic.operations import names_of_stand_ins
 from model_check.proof.symbolic.own_operators import is_of_library
 from model_check.proof.symbolic.stand_ins import StandIn
 
+type _Names = tuple[str, ...]
 
-def require_plain_patterns(*patterns: tuple[Callable[[], Any], int, tuple[str, ...]]) -> bool:
-    """Check the patterns of a case, and return False. Each is given by a function for its class,
-    the number of its positional parts, and its keywords."""
-    for find, count, keywords in patterns:
+
+def require_plain_patterns(*patterns: tuple[Callable[[], Any], _Names, int, _Names]) -> bool:
+    """Check the patterns of a case, and return False. Each is given by a function for a variable,
+    the attributes that lead from that to its class, the number of its positional parts, and its
+    keywords."""
+    for find, attributes, count, keywords in patterns:
         try:
             kind = find()
-        except NameError, AttributeError:
+        except NameError:
             kind = None
+        for name in attributes:  # Python reads them again, so no property may run here
+            kind = getattr_static(kind, name, None)
         if not (isinstance(kind, type) and _is_plain(kind, count, keywords)):
             RUN.refuse(
                 "a pattern with this class and these attributes",

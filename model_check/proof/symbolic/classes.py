@@ -6,19 +6,24 @@ a prepared class behaves as before.
 """
 
 import dataclasses
+import re
 import sys
 from functools import cached_property, partial
-from types import FunctionType
+from types import CodeType, FunctionType
 from typing import Any
 
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.identities import identical
 from model_check.proof.symbolic.objects import is_generated, once_per_class
 
+REWRITTEN: dict[int, CodeType] = {}
+"""By id, the code of all rewritten modules, and of the functions in them."""
+_CALLBACK_OF_ATTRS = re.compile(r"__attr_(converter|factory|validator)_\w+|_\w+_key")
+
 
 def is_rewritten(function: Any) -> bool:
     """Whether a value is a function with a second body."""
-    return type(function) is FunctionType and function.__code__.co_filename in RUN.files
+    return type(function) is FunctionType and id(function.__code__) in REWRITTEN
 
 
 @once_per_class
@@ -32,6 +37,8 @@ def prepare_class(kind: Any) -> None:
             _test_by_length(base)
         if dataclasses.is_dataclass(base) and is_generated(own.get("__init__")):
             _redirect_factories(base)
+        if "__attrs_attrs__" in own:
+            _redirect_callbacks(base)
 
 
 def _redirect_factories(kind: Any) -> None:
@@ -41,6 +48,16 @@ def _redirect_factories(kind: Any) -> None:
     for cell in vars(kind)["__init__"].__closure__ or ():
         if id(cell.cell_contents) in given:
             cell.cell_contents = partial(RUN.models.called, cell.cell_contents)
+
+
+def _redirect_callbacks(kind: type) -> None:
+    """`_redirect_factories` for a class of `attrs`, whose methods find them among their globals."""
+    for method in vars(kind).values():
+        if type(method) is FunctionType and method.__code__.co_filename.startswith("<attrs "):
+            names = method.__globals__
+            for name in filter(_CALLBACK_OF_ATTRS.fullmatch, method.__code__.co_names):
+                if callable(names.get(name)):
+                    names[name] = partial(RUN.models.called, names[name])
 
 
 def watch_cached_properties() -> None:

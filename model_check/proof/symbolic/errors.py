@@ -18,7 +18,7 @@ import sys
 from collections.abc import Callable, Mapping
 from functools import cache
 from traceback import walk_tb
-from types import BuiltinFunctionType, CodeType
+from types import BuiltinFunctionType, CodeType, FunctionType
 from typing import Any
 
 from model_check.proof.symbolic.execution import RUN, Interruption
@@ -30,6 +30,7 @@ _ACCEPTED = "is accepted"
 """The keys of marks in an exception's ``__dict__``. They are no names of attributes."""
 _NAMES_ITS_CAUSE = re.compile(r"""['"]|\(\) (missing|takes|got) |, not \w+$""")
 """A `TypeError` of Python's own that names a class, or a function whose arguments do not fit."""
+_WRONG_ARGUMENTS = re.compile(r"(\w+)[\w.<>]*\(\) (missing|takes|got) ")
 _OPERATOR_ON_NONE = re.compile(
     r"(unsupported operand type\(s\) for [^|%]+:|'.+' not supported between).*'NoneType'"
 )
@@ -115,7 +116,9 @@ def _is_about_a_stand_in(error: BaseException) -> bool:
     is_vague = not _NAMES_ITS_CAUSE.search(text) or "__hash__ method" in text
     if isinstance(error, TypeError) and is_vague:
         return True
-    names_own_class = not _own_classes().isdisjoint(re.findall(r"\w+", text))
+    if (call := _WRONG_ARGUMENTS.match(text)) and call[1] in _own_names(FunctionType):
+        return True
+    names_own_class = not _own_names(type).isdisjoint(re.findall(r"\w+", text))
     return names_own_class and not _OPERATOR_ON_NONE.match(text)
 
 
@@ -125,22 +128,26 @@ def _text(error: BaseException) -> str:
 
 
 @cache
-def _own_classes() -> frozenset[str]:
-    """The names of the classes whose objects may take the place of real ones."""
+def _own_names(kind: type) -> frozenset[str]:
+    """The names of the classes, or of the functions, that may take the place of real ones."""
     modules = [it for name, it in sys.modules.items() if name.startswith(_PACKAGE)]
-    classes = (it for module in modules for it in vars(module).values() if isinstance(it, type))
-    return frozenset(each.__name__ for each in classes if each.__module__.startswith(_PACKAGE))
+    values: list[Any] = [it for each in modules for it in vars(each).values()]
+    found = (each for each in values if isinstance(each, kind))
+    return frozenset(each.__name__ for each in found if each.__module__.startswith(_PACKAGE))
 
 
 def _on_exception(code: CodeType, _: int, error: BaseException) -> None:
-    if RUN.is_on and code.co_filename in RUN.files:
-        require_genuine(error, is_in_model=not _is_users(code))
+    if not (RUN.is_on and code.co_filename in RUN.files):
+        return
+    if isinstance(error, Interruption):  # from now on, no ``finally`` or ``__exit__`` can undo it
+        RUN.interrupt(error)
+    if isinstance(error, NameError) and code.co_name == "<lambda>":  # see `comprehensions`
+        RUN.refuse("an unset variable in a comprehension or a `lambda`", "Assign it first.")
+    require_genuine(error, is_in_model=not _is_users(code))
 
 
-def monitor_exceptions() -> None:
+def monitor_exceptions(tool: int) -> None:
     """From now on, judge each exception that enters rewritten code in the symbolic run."""
     monitoring = sys.monitoring
-    tool = max(each for each in range(5) if monitoring.get_tool(each) is None)
-    monitoring.use_tool_id(tool, _PACKAGE)
     monitoring.register_callback(tool, monitoring.events.RAISE, _on_exception)
-    monitoring.set_events(tool, monitoring.events.RAISE)
+    monitoring.set_events(tool, monitoring.get_events(tool) | monitoring.events.RAISE)

@@ -5,11 +5,16 @@ import copy
 from collections.abc import Callable
 from typing import Any
 
+from model_check.proof.symbolic.comprehensions import (
+    Comprehension,
+    element_and_clauses,
+    is_bare_super,
+    obstacle,
+)
 from model_check.proof.symbolic.hooks import NAME
 from model_check.proof.symbolic.operations import names_of_stand_ins
-from model_check.proof.symbolic.variables import is_consumer, read, stored_generators
+from model_check.proof.symbolic.variables import is_consumer
 
-_Comprehension = ast.ListComp | ast.SetComp | ast.DictComp | ast.GeneratorExp
 _COLLECTED = {ast.ListComp: "list", ast.SetComp: "set", ast.DictComp: "dict"}
 _UNASKED = (ast.Is, ast.IsNot, ast.In, ast.NotIn)
 """The comparisons that a stand-in cannot answer by a method of its own."""
@@ -71,43 +76,10 @@ def lambda_of(parameters: list[str], body: ast.expr) -> ast.expr:
     return ast.Lambda(ast.arguments([], [*map(ast.arg, parameters)], None, [], [], None, []), body)
 
 
-def _keeps_its_variable(node: _Comprehension) -> bool:
-    """Whether an element may be a lambda or a generator that reads a variable of its comprehension.
-    In Python, all of those share that variable; here, each would have its own."""
-    inner = list(ast.walk(node))[1:]
-    calls = (each for each in inner if isinstance(each, ast.Call))
-    keys = {
-        it.value for each in filter(is_consumer, calls) for it in each.keywords if it.arg == "key"
-    }
-    later: set[str] = set()
-    for each in inner:
-        if isinstance(each, ast.Lambda) and each not in keys:
-            parameters = {it.arg for it in ast.walk(each.args) if isinstance(it, ast.arg)}
-            later |= read(each.body) - parameters
-    sources = {clause.iter for clause in node.generators}
-    for each in set(stored_generators(inner)) - sources:
-        first = ast.comprehension(
-            each.generators[0].target, ast.Tuple([]), each.generators[0].ifs, 0
-        )
-        later |= read(ast.GeneratorExp(each.elt, [first, *each.generators[1:]]))
-    targets = (part for clause in node.generators for part in ast.walk(clause.target))
-    return any(isinstance(each, ast.Name) and each.id in later for each in targets)
-
-
-def _element_and_clauses(node: _Comprehension) -> tuple[ast.expr, list[ast.comprehension]]:
-    """The parts of a comprehension. Unpacking, as in ``[*x for x in xs]``, is one more clause."""
-    parts: ast.expr
-    match node:
-        case ast.DictComp(value=ast.expr() as value):
-            return ast.Tuple([node.key, value], ast.Load()), node.generators
-        case ast.DictComp():
-            items = ast.Attribute(ast.Dict([None], [node.key]), "items", ast.Load())
-            parts = ast.fix_missing_locations(ast.copy_location(ast.Call(items, [], []), node))
-        case _ if isinstance(node.elt, ast.Starred):
-            parts = node.elt.value
-        case _:
-            return node.elt, node.generators
-    return load("__part__"), [*node.generators, ast.comprehension(store("__part__"), parts, [], 0)]
+def _may_have_effects(parts: list[ast.expr]) -> bool:
+    """Whether evaluating some parts of an f-string may run any code."""
+    inert = ast.Constant | ast.FormattedValue | ast.JoinedStr | ast.Load | ast.Name
+    return not all(isinstance(each, inert) for part in parts for each in ast.walk(part))
 
 
 def depth_of(target: ast.expr) -> int:
@@ -164,8 +136,9 @@ class ExpressionRewriter:
         checks: list[ast.expr] = []
         for each in ast.walk(pattern):
             if isinstance(each, ast.MatchClass):
-                parts: list[Any] = [len(each.patterns), tuple(each.kwd_attrs)]
-                find = lambda_of([], self.visit(each.cls))
+                root, *names = ast.unparse(each.cls).split(".")
+                parts: list[Any] = [tuple(names), len(each.patterns), tuple(each.kwd_attrs)]
+                find = lambda_of([], load(root))
                 checks.append(ast.Tuple([find, *map(ast.Constant, parts)], ast.Load()))
         test = ast.copy_location(hook("require_plain_patterns", *checks), pattern)
         return [ast.match_case(ast.MatchAs(), test, [ast.Pass()])] if checks else []
@@ -201,27 +174,29 @@ class ExpressionRewriter:
         return ast.arg(node.arg)
 
     def _call(self, node: ast.Call) -> ast.expr:
-        arguments = self._items(node.args).elts
-        is_super = isinstance(node.func, ast.Name) and node.func.id == "super"
-        if is_super and not arguments and self._own_name:  # it may now be in an inner function
-            arguments = [load("__class__"), load(self._own_name)]
         function = self.visit(node.func)
+        is_super = is_bare_super(node) and self._own_name is not None
         is_lazy = any(type(it) is ast.GeneratorExp for it in node.args[:1])
-        if is_consumer(node) and (
-            is_lazy or any(type(it.value) is ast.Lambda for it in node.keywords)
-        ):
-            function = hook("built_in", function)
+        is_lazy = is_lazy or any(type(it.value) is ast.Lambda for it in node.keywords)
+        if isinstance(node.func, ast.Name) and (is_super or (is_lazy and is_consumer(node))):
+            function = hook("built_in", function, ast.Constant(node.func.id))
         function = hook("callee", function)
-        if any(isinstance(each, ast.Starred) for each in node.args):
-            function, arguments = hook_value("call_with_items"), [function, *arguments]
-        return ast.Call(function, arguments, [self.visit(each) for each in node.keywords])
-
-    def _starred(self, node: ast.Starred) -> ast.expr:
-        value = self.visit(node.value)
-        return ast.Starred(hook("native", value) if type(node.ctx) is ast.Load else value, node.ctx)
+        keywords = [self.visit(each) for each in node.keywords]
+        match node.args:
+            case [] if is_super:  # it may now be in an inner function
+                return ast.Call(function, [load("__class__"), load(str(self._own_name))], [])
+            case [ast.Starred(value)]:  # Python reads such a value only after the keywords
+                return ast.Call(
+                    hook_value("call_with_all"), [function, self.visit(value)], keywords
+                )
+            case _:
+                arguments = self._items(node.args).elts
+        if ast.Starred in map(type, node.args):
+            return ast.Call(hook_value("call_with_items"), [function, *arguments], keywords)
+        return ast.Call(function, arguments, keywords)
 
     def _yieldfrom(self, node: ast.YieldFrom) -> ast.expr:
-        return ast.YieldFrom(hook("require_order", self.visit(node.value)))
+        return ast.YieldFrom(hook("native", self.visit(node.value)))
 
     def _attribute(self, node: ast.Attribute) -> ast.expr:
         value = self.visit(node.value)
@@ -231,7 +206,7 @@ class ExpressionRewriter:
         if node.attr == "__dict__":
             return hook("attributes", value)
         if node.attr == "__class__":
-            return ast.Call(hook("callee", hook_value("class_of")), [value], [])
+            return hook("class_of", value)
         is_special = node.attr.startswith("__") and node.attr.endswith("__")
         if is_special or node.attr in names_of_stand_ins():
             return hook("attribute", value, ast.Constant(node.attr))
@@ -265,18 +240,25 @@ class ExpressionRewriter:
         parts = []
         for place, value in enumerate(node.values):
             part = self.visit(value)
-            later = (each for rest in node.values[place + 1 :] for each in ast.walk(rest))
-            # Python shows a field before it evaluates the next, whose call may change the value.
-            if isinstance(value, ast.FormattedValue) and ast.Call in map(type, later):
-                plainly = ast.Constant(""), ast.Constant("")
-                part = ast.Tuple([hook("formatted", part), *plainly], ast.Load())
+            # Python shows a field before it evaluates the next, which may change the value.
+            if isinstance(value, ast.FormattedValue) and _may_have_effects(
+                node.values[place + 1 :]
+            ):
+                part = hook("shown_now", part)
             parts.append(part)
         return hook("formatted", *parts)
 
     def _formattedvalue(self, node: ast.FormattedValue) -> ast.expr:
         conversion = ast.Constant("" if node.conversion < 0 else chr(node.conversion))
         specification = self.visit(node.format_spec or ast.Constant(""))
-        return ast.Tuple([self.visit(node.value), conversion, specification], ast.Load())
+        value = self.visit(node.value)
+        if conversion.value and node.format_spec and _may_have_effects([node.format_spec]):
+            value = hook("formatted", ast.Tuple([value, conversion, ast.Constant("")], ast.Load()))
+            conversion = ast.Constant("")
+        return ast.Tuple([value, conversion, specification], ast.Load())
+
+    def _templatestr(self, _: ast.TemplateStr) -> ast.expr:
+        return unsupported("a template string", "Use an f-string.")
 
     def _items(self, elements: list[ast.expr]) -> ast.List:
         parts = [
@@ -307,14 +289,11 @@ class ExpressionRewriter:
         )
         return hook("new_set", *parts)
 
-    def _listcomp(self, node: _Comprehension) -> ast.expr:
+    def _listcomp(self, node: Comprehension) -> ast.expr:
         """``(x for x in xs if c)`` becomes a function that passes each x to the body of a loop."""
-        if any(each.is_async for each in node.generators) or self._leaks_variable(node):
-            return unsupported("`:=` for a variable outside a comprehension", "Use a `for` loop.")
-        if _keeps_its_variable(node):
-            what = "a `lambda` or a generator that outlives the variable of its comprehension"
-            return unsupported(what, "Use a list, or a default: `lambda x=x: ...`.")
-        element, clauses = _element_and_clauses(node)
+        if found := obstacle(node, self._function):
+            return unsupported(*found)
+        element, clauses = element_and_clauses(node)
         result: ast.expr = ast.Call(load("__consumer__"), [self.visit(element)], [])
         for clause in reversed(clauses):
             for test in reversed(clause.ifs):
@@ -333,15 +312,3 @@ class ExpressionRewriter:
         return hook("generated", hook("opened", source), producer)
 
     _setcomp = _dictcomp = _generatorexp = _listcomp
-
-    def _leaks_variable(self, node: _Comprehension) -> bool:
-        """Whether ``:=`` in a comprehension assigns a variable that is used outside it."""
-        inner = set(ast.walk(node))
-        names = {each.target.id for each in inner if isinstance(each, ast.NamedExpr)}
-        outer = (each for each in ast.walk(self._function) if each not in inner) if names else ()
-        return any(
-            not names.isdisjoint(each.names)
-            if isinstance(each, ast.Nonlocal | ast.Global)
-            else getattr(each, "id", getattr(each, "arg", None)) in names
-            for each in outer
-        )

@@ -10,7 +10,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from enum import Enum
 from functools import partial, reduce
-from types import FunctionType, ModuleType
+from types import CellType, FunctionType, ModuleType
 from typing import Any
 
 from model_check.proof.interpreter.terms import ONE, Sym
@@ -293,6 +293,8 @@ def as_row(element: object) -> Rows:
     describer = Describer(is_copy=True)
     form = describer.describe(element)
     RUN.frozen.update((id(each), each) for each in describer.mutable)
+    if CellType in map(type, describer.mutable):  # its function assigns it without any check
+        RUN.refuse("a closure in a list of unknown length", "Keep plain data in that list.")
     if _has_rows(form):
         RUN.refuse(
             "a list of unknown length within the elements of another",

@@ -1,18 +1,27 @@
-"""All that rewritten code calls. It finds this module as the built-in name `NAME`."""
+"""The functions that rewritten code calls. It finds this module as the built-in name `NAME`."""
 
+import builtins
 import sys
-import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from types import BuiltinFunctionType, FunctionType, SimpleNamespace
+from inspect import unwrap
+from types import FunctionType, SimpleNamespace
 from typing import Any
 
 from model_check.proof.symbolic.branches import Signal
-from model_check.proof.symbolic.calls import call_with_items, callee
+from model_check.proof.symbolic.calls import call_with_all, call_with_items, callee, class_of
 from model_check.proof.symbolic.class_patterns import require_plain_patterns
-from model_check.proof.symbolic.classes import prepare_class
-from model_check.proof.symbolic.errors import accepted, real_call
+from model_check.proof.symbolic.classes import is_rewritten, prepare_class
+from model_check.proof.symbolic.descriptions import ATOMS
 from model_check.proof.symbolic.execution import MOST_STATEMENTS, RUN, Place
+from model_check.proof.symbolic.handlers import (
+    Handling,
+    caught,
+    context,
+    handling_by,
+    raised,
+    require_context_manager,
+)
 from model_check.proof.symbolic.identities import identical
 from model_check.proof.symbolic.intermediates import noted
 from model_check.proof.symbolic.iteration import (
@@ -32,7 +41,6 @@ from model_check.proof.symbolic.operations import (
     attributes,
     in_place,
     is_in,
-    is_stand_in,
     item,
     new_set,
     spliced,
@@ -51,13 +59,13 @@ from model_check.proof.symbolic.patterns import (
     unpacked,
     with_ordered_parts,
 )
-from model_check.proof.symbolic.primitives import is_caught, refuse_waiting
-from model_check.proof.symbolic.scalars import decided
+from model_check.proof.symbolic.scalars import Choice, Number
 from model_check.proof.symbolic.texts import formatted, modulo
 
 __all__ = [
     "Counted",
     "Followed",
+    "Handling",
     "IsFalse",
     "IsNone",
     "IsTrue",
@@ -65,10 +73,15 @@ __all__ = [
     "Producer",
     "attribute",
     "attributes",
+    "call_with_all",
     "call_with_items",
     "callee",
+    "caught",
+    "class_of",
+    "context",
     "each",
     "formatted",
+    "handling_by",
     "identical",
     "in_place",
     "is_in",
@@ -78,8 +91,9 @@ __all__ = [
     "noted",
     "opened",
     "ordered_within",
+    "raised",
     "repeat",
-    "require_order",
+    "require_context_manager",
     "require_plain_patterns",
     "sequence",
     "spliced",
@@ -89,13 +103,12 @@ __all__ = [
     "writable",
 ]
 
-_LOCKS = (threading.Lock, type(threading.RLock()))
-_COLLECTIONS = (dict, frozenset, list, set, tuple)
+_BUILT_INS = dict(vars(builtins))
+_SHOWING = ("__format__", "__repr__", "__str__")
 NAME = "__symbolic__"
 BREAK = Signal.BREAK
 run = RUN
 new_slice = slice
-class_of = type
 anything = object
 module_names = globals
 LOADED: list[Callable[[dict[str, Any]], None]] = []
@@ -131,11 +144,23 @@ def collected(kind: str, elements: Generated) -> Any:
     return getattr(RUN.models, f"to_{kind}")(elements)
 
 
-def built_in(function: Any) -> Any:
-    """A function such as `sum`, of which `variables` expects that it keeps no generator."""
-    if type(function) is not BuiltinFunctionType and function not in _COLLECTIONS:
+def built_in(function: Any, name: str) -> Any:
+    """The built-in function that the rewriting has taken a name for."""
+    if function is not _BUILT_INS[name]:
         RUN.refuse("a function of your own with the name of a built-in one", "Give it another.")
     return function
+
+
+def shown_now(field: tuple[Any, str, Any]) -> tuple[Any, str, Any]:
+    """A field of an f-string, as a text unless it makes no difference when it is shown."""
+    value, _, specification = field
+    if type(value) is Choice:
+        kinds = {type(option.value) for _, option in value.one_of.options}
+        is_plain = not any(is_rewritten(getattr(kind, it)) for kind in kinds for it in _SHOWING)
+    else:
+        is_plain = type(value) is Number or type(value) in ATOMS
+    can_wait = is_plain and type(specification) is str and not specification
+    return field if can_wait else (formatted(field), "", "")
 
 
 def native(iterable: Any) -> Any:
@@ -148,60 +173,6 @@ def change_variable(closure: FunctionType) -> None:
     """Note that the variable in the closure of a function is about to be assigned."""
     for cell in closure.__closure__ or ():
         RUN.require_writable(cell)
-
-
-def caught(kinds: Any = BaseException) -> Any:
-    """The classes for an ``except`` clause, which must not take an interruption."""
-    error = sys.exc_info()[1]
-    return BaseException if error is not None and is_caught(error, kinds) else ()
-
-
-@contextmanager
-def handling() -> Iterator[None]:
-    """Within this, an exception may be caught."""
-    RUN.handlers += 1
-    try:
-        yield
-    finally:
-        RUN.handlers -= 1
-
-
-def raised(error: Any) -> Any:
-    """The exception of a ``raise`` statement."""
-    error = decided(error) if is_stand_in(error) else error
-    if isinstance(error, type) and issubclass(error, BaseException):
-        error = real_call(callee(error))
-    return accepted(error, sys._getframe(1).f_code) if isinstance(error, BaseException) else error
-
-
-def context(manager: Any) -> Any:
-    """The context manager of a ``with`` statement."""
-    kind = type(manager)
-    if issubclass(kind, RUN.models.Lock):  # it catches no exception
-        return manager
-    if kind in _LOCKS:
-        return _holding(manager)
-    if not is_transparent(kind):
-        RUN.refuse(f"`with` on a {kind.__qualname__}", "Let the adapter put a plain object there.")
-    require_restorable(vars(manager).get("gen") if kind.__module__ == "contextlib" else None)
-    return _handled_by(manager)
-
-
-@contextmanager
-def _holding(lock: Any) -> Iterator[bool]:
-    """Hold a real lock, which all servers share."""
-    if not lock.acquire(blocking=False):
-        refuse_waiting()
-    try:
-        yield True
-    finally:
-        lock.release()
-
-
-@contextmanager
-def _handled_by(manager: Any) -> Iterator[Any]:
-    with manager as value, handling():
-        yield value
 
 
 def refuse_import(name: str) -> None:
@@ -237,7 +208,8 @@ def loaded(names: dict[str, Any]) -> None:
     """Prepare the classes of a module that has run."""
     for value in [*names.values()]:
         is_own = isinstance(value, type) and value.__module__ == names.get("__name__")
-        if is_own and RUN.models and is_transparent(value):
+        # The answer is not cached yet, since a later module may still change the class.
+        if is_own and RUN.models and unwrap(is_transparent)(value):
             prepare_class(value)
     for listener in LOADED:
         listener(names)

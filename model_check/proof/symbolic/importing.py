@@ -5,9 +5,11 @@ user's adapter, or one for that Raft, gets them rewritten too.
 """
 
 import ast
+import atexit
 import builtins
 import importlib.util
 import os
+import re
 import sys
 import sysconfig
 from functools import cache
@@ -15,7 +17,7 @@ from importlib.machinery import SourceFileLoader
 from types import CodeType, ModuleType
 
 from model_check.proof.symbolic import hooks
-from model_check.proof.symbolic.classes import watch_cached_properties
+from model_check.proof.symbolic.classes import REWRITTEN, watch_cached_properties
 from model_check.proof.symbolic.coverage import COVERAGE
 from model_check.proof.symbolic.environment import replace_sources
 from model_check.proof.symbolic.errors import monitor_exceptions
@@ -27,6 +29,10 @@ _NEVER_IN_A_STEP = ("model_check", "spec", "pytest", "_pytest", "pluggy", "hypot
 """Large packages that a file with an adapter may import, such as a file of tests."""
 _STANDARD_LIBRARY = sysconfig.get_path("stdlib")
 """Found here, since that call may import, which must not happen inside an import."""
+_GENERATED = re.compile(
+    r"namedtuple_|\S+ <(frozen|attrs generated) |\S+ <string> __create_fn__|.* <module>$"
+)
+"""Matches the module, file and name of the library's generated code, and of a module's body."""
 
 
 def rewritten_code(file: str) -> CodeType:
@@ -38,7 +44,35 @@ def rewritten_code(file: str) -> CodeType:
         number_operands(tree, file)
     code = compile(rewritten_module(tree, file), file, "exec", dont_inherit=True)
     COVERAGE.watch(code, tree)
+    waiting = [code]
+    for each in waiting:
+        REWRITTEN[id(each)] = each
+        waiting += (it for it in each.co_consts if type(it) is CodeType)
     return code
+
+
+def _on_start(code: CodeType, _: int) -> object:
+    """Refuse a function that `exec` has made, if Python calls it as an operator or a property."""
+    names = sys._getframe(1).f_globals
+    module, file = str(names.get("__name__")), code.co_filename
+    is_earlier_copy = module.partition(".")[0] == "raft_ref"
+    is_imported = file == names.get("__file__") and (file not in RUN.files or is_earlier_copy)
+    is_generated = _GENERATED.match(f"{module} {file} {code.co_qualname}")
+    if id(code) in REWRITTEN or is_imported or is_generated:
+        return sys.monitoring.DISABLE
+    if RUN.is_on:
+        RUN.refuse(f"`{code.co_name}`, which `exec` or `eval` has made", "Write it in the module.")
+    return None
+
+
+def _monitor() -> None:
+    monitoring = sys.monitoring
+    tool = max(each for each in range(5) if monitoring.get_tool(each) is None)
+    monitoring.use_tool_id(tool, __name__)
+    monitoring.register_callback(tool, monitoring.events.PY_START, _on_start)
+    monitoring.set_events(tool, monitoring.events.PY_START)
+    monitor_exceptions(tool)
+    atexit.register(monitoring.free_tool_id, tool)  # the callbacks outlive their modules
 
 
 def _is_rewritten(name: str, file: str) -> bool:
@@ -62,7 +96,7 @@ def rewrite_imports() -> None:
     """Begin to rewrite. A later call does nothing."""
     setattr(builtins, hooks.NAME, hooks)
     sys.dont_write_bytecode = True
-    monitor_exceptions()
+    _monitor()
     replace_sources()
     watch_cached_properties()
     _own_module("python_iterators")

@@ -30,7 +30,7 @@ from model_check.proof.symbolic.orders import (
     is_unordered,
     require_order,
 )
-from model_check.proof.symbolic.scalars import Choice, index_term, number, term_from
+from model_check.proof.symbolic.scalars import Choice, Number, index_term, number, term_from
 from model_check.proof.symbolic.stand_ins import StandIn, Unknown
 from model_check.proof.symbolic.subsets import SymbolicSubset, real
 from model_check.proof.symbolic.unknown_containers import UnknownContainer, View
@@ -51,6 +51,8 @@ _READ_BY_POSITION = (list, tuple, range, frozenset)
 """Their iterators hold nothing that a later change could make wrong."""
 _FORKING: set[object] = set()
 """The loops in which several iterations have had more than one path."""
+_ADVANCED: list[list[object]] = []
+"""For each generator that is being read ahead, the iterators that this has advanced."""
 
 
 class SymbolicRange(StandIn):
@@ -105,6 +107,7 @@ def range_of(*arguments: Any) -> Any:
     """`range`, for bounds that may be unknown."""
     if not any(issubclass(type(each), StandIn) for each in arguments):
         return real_call(range, *arguments)
+    real_call(range, *[1] * len(arguments))
     start, stop, step = (0, *arguments, 1) if len(arguments) == 1 else (*arguments, 1)[:3]
     stride = range(0, 0, step).step
     first = index_term(start)
@@ -163,12 +166,19 @@ class Generated:
     def _read_ahead(self) -> tuple[Snapshot, list[Any]]:
         producer = self.producer
         reachable = Snapshot(producer).objects
+        unfinished = [it for it in reachable if type(it) is Generated and not it.is_exhausted]
+        _ADVANCED.append([])
         try:
             with reading_only(each for each in reachable if type(each) is not Generated):
                 elements = [*RUN.models.to_list(self)]
         except Exception:
             _refuse_reading_ahead()
-        self.is_exhausted = False  # so `run` refuses it
+        finally:
+            advanced = _ADVANCED.pop()
+        # Python may stop earlier, and leave elements in the sources. So none may be used again.
+        RUN.frozen.update((id(each), each) for each in advanced)
+        for each in (self, *unfinished):
+            each.is_exhausted = False
         return Snapshot(producer), elements[::-1]
 
 
@@ -180,7 +190,7 @@ def _refuse_reading_ahead() -> NoReturn:
 
 
 class Producer:
-    """What a rewritten generator yields in place of its elements."""
+    """The only value that a rewritten generator yields. It holds the function for its elements."""
 
     is_expected = False
 
@@ -198,7 +208,8 @@ def as_generated(value: Any) -> Any:
     is_rewritten = type(value) is GeneratorType and PRODUCER in value.gi_code.co_varnames
     if not is_rewritten:
         return value
-    if getgeneratorstate(value) != GEN_CREATED or id(value) in RUN.unrestorable:
+    is_needed = id(value) in RUN.unrestorable or id(value) in RUN.shared
+    if is_needed or getgeneratorstate(value) != GEN_CREATED:
         return Generated(None)  # it refuses any use
     Producer.is_expected = True
     return Generated(next(value).function)
@@ -207,15 +218,21 @@ def as_generated(value: Any) -> Any:
 def require_restorable(iterator: object) -> None:
     """Refuse to advance an iterator that another path needs as it is."""
     if isinstance(iterator, Iterator) and type(iterator) is not Generated:
+        if id(iterator) in RUN.frozen:
+            RUN.refuse("an iterator that a library has begun to read", "Pass `list(...)` of it.")
         RUN.require_writable(iterator)
         if id(iterator) in RUN.unrestorable:
             RUN.refuse("an iterator that is advanced within a loop", "Use a list and an index.")
+        for advanced in _ADVANCED:
+            advanced.append(iterator)
 
 
 def opened(iterable: Any) -> Any:
     """Do what `iter` does at once, and return what `each` can loop over later."""
-    iterable = as_generated(iterable)
+    iterable = iterable.decided() if type(iterable) is Choice else as_generated(iterable)
     kind = type(iterable)
+    if kind in (Number, Unknown) and iterable.__class__ not in (str, bytes):
+        iterable.refuse()
     is_real = (
         not hasattr(kind, "__next__") and type(getattr(kind, "__iter__", 0)) is not FunctionType
     )
@@ -293,10 +310,21 @@ def _each_known(iterator: Iterator[Any], body: Body) -> Any:
     require_order(iterator)
     loop = _KnownLoop(body)
     require_restorable(iterator)
+    container = container_of(iterator)
+    keys = _keys_of(container)
     while (element := real_call(next, iterator, Signal.DONE)) is not Signal.DONE:
         if (signal := loop.iterate(element)) is not None:
             return signal
+        # Python notices another size. Otherwise, it goes on by the history of the hash table.
+        if keys and len(now := _keys_of(container)) == len(keys) and now != keys:
+            RUN.refuse("a change of a dict's keys within a loop over it", "Loop over a copy.")
     return None
+
+
+def _keys_of(container: Any) -> list[Any]:
+    if issubclass(type(container), dict):
+        return [*dict.keys(container)]
+    return [*container] if type(container) is set else []
 
 
 class _KnownLoop:

@@ -1,4 +1,4 @@
-"""What the symbolic run knows of Python's library. A function that is not listed here is refused.
+"""The functions of Python's library that the symbolic run follows. Any other is refused.
 
 - `models` has a replacement for each function that must not see a stand-in.
 - `TRANSPARENT` functions only move values around, or apply operators to them.
@@ -30,7 +30,6 @@ import sys
 import threading
 import time
 import traceback
-import types
 import typing
 import zlib
 from collections import Counter
@@ -64,7 +63,7 @@ PURE: tuple[Any, ...] = (
     *DIGESTS,
 )
 TRANSPARENT = (
-    *(abs, object, slice, super, partial, types.SimpleNamespace, contextlib.nullcontext),
+    *(abs, object, slice, super, partial, contextlib.nullcontext),
     *(operator.add, operator.sub, operator.eq, operator.ne, operator.not_, operator.neg),
     *(operator.lt, operator.le, operator.gt, operator.ge, operator.attrgetter, operator.itemgetter),
     *(dataclasses.replace, typing.cast, typing.assert_never),

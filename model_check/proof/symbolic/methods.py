@@ -24,6 +24,7 @@ from model_check.proof.symbolic.iteration import Generated, as_generated, requir
 from model_check.proof.symbolic.keys import MISSING, is_known_key, key_among
 from model_check.proof.symbolic.operations import require_changeable, wrapped
 from model_check.proof.symbolic.orders import require_order
+from model_check.proof.symbolic.scalars import Choice
 from model_check.proof.symbolic.stand_ins import MUTATING_METHODS
 from model_check.proof.symbolic.subsets import real
 
@@ -65,6 +66,7 @@ IN_C = _methods(_NAMES)
 IN_PYTHON = _methods(_PYTHON_NAMES)
 """The methods that a class inherits from `collections` and `collections.abc`."""
 _BY_ORDER = ("popitem", "most_common", "__iter__")
+_TESTING_FOR_NONE = ("index", "most_common", "subtract", "update")
 _TAKING_ITERABLES = ("update", "extend", "union", "intersection", "difference", "__init__")
 
 
@@ -96,7 +98,7 @@ def on_container(function: Any, owner: Any, /, *arguments: Any, **keywords: Any)
         return model(owner, *given)
     is_lookup = name in ("get", "pop", "discard") and isinstance(owner, dict | set)
     if is_lookup and given and not is_known_key(given[0]):
-        given[0] = key_among(owner, given[0])
+        given[0] = key_among(dict.keys(owner) if isinstance(owner, dict) else owner, given[0])
         if given[0] is MISSING and name == "pop" and len(given) == 1:
             raise deliberate(KeyError(arguments[0]))
     result = real_call(function, owner, *given, **keywords)
@@ -137,9 +139,16 @@ def natively(function: Any, /, *arguments: Any, **keywords: Any) -> Any:
     if function.__name__ in MUTATING_METHODS and arguments:
         RUN.require_writable(arguments[0])
     given = [as_generated(each) for each in arguments]
+    if function.__name__ in _TESTING_FOR_NONE:
+        given = [*map(_option, given)]
+        keywords = {name: _option(each) for name, each in keywords.items()}
     for each in given[1:]:
         require_restorable(each)
     if given:
         _require_order(function.__name__, given[0], given[1:])
     result = real_call(function, *given, **keywords)
     return wrapped(result) if function.__name__ == "most_common" else result
+
+
+def _option(value: Any) -> Any:
+    return value.decided() if type(value) is Choice else value

@@ -42,9 +42,9 @@ def unpacked(value: Any, count: int, star: int | None) -> Any:
 def ordered_within(value: Any, depth: int) -> Any:
     """A value that Python itself is about to take apart, so many levels deep."""
     if depth:
-        require_order(value)
+        require_restorable(require_order(value))
     if depth > 1:
-        if type(value) is not SymbolicList and not issubclass(type(value), tuple | list):
+        if type(value) not in (SymbolicList, list) and not _is_plain_tuple(value):
             RUN.refuse("nested targets for this value", "Take it apart in two statements.")
         for part in value:
             ordered_within(part, depth - 1)
@@ -53,14 +53,18 @@ def ordered_within(value: Any, depth: int) -> Any:
 
 def with_ordered_parts(parts: Any, depths: tuple[int, ...]) -> Any:
     """The result of `unpacked`, for targets some of which take their value apart in turn."""
-    if not issubclass(type(parts), tuple):
-        parts = unpacked(RUN.models.to_list(parts), len(depths), None)
+    if not _is_plain_tuple(parts):
+        parts = _taken(parts, len(depths))
     for part, depth in zip(parts, depths, strict=False):
         ordered_within(part, depth)
     return parts
 
 
-def _taken(elements: Generated, count: int) -> Any:
+def _is_plain_tuple(value: object) -> bool:
+    return getattr(type(value), "__iter__", None) is tuple.__iter__
+
+
+def _taken(elements: Any, count: int) -> Any:
     """The elements that Python takes for some targets. It asks for one more, to see the end."""
     return unpacked(RUN.models.to_list(RUN.models.sliced(elements, count + 1)), count, None)
 
@@ -117,7 +121,7 @@ class Counted(int, metaclass=_Testing):
     @staticmethod
     def test(value: Any) -> bool:
         """Whether Python can take a value apart."""
-        return not Open.test(value) and Followed.test(value)
+        return not Open.test(value) and (type(value) is Generated or Followed.test(value))
 
 
 class Followed(int, metaclass=_Testing):
@@ -131,6 +135,8 @@ class Followed(int, metaclass=_Testing):
         is_vague = type(value) is Unknown and value.kind is None
         if is_container or is_vague or type(value) in _UNMATCHED:
             value.refuse()
+        if type(value) is Generated:
+            RUN.refuse("a question for the class of an iterator", "Match a list of its elements.")
         return True
 
 

@@ -35,6 +35,7 @@ from model_check.proof.symbolic.variables import (
     assigned,
     captured,
     in_scope,
+    parameters_of,
     read,
     read_first,
     read_in_iteration,
@@ -106,7 +107,7 @@ def _without_declarations[N: ast.AST](node: N) -> Any:
 
 @dataclass(frozen=True, slots=True)
 class _Context:
-    """Where a statement stands."""
+    """The surroundings of a statement."""
 
     later: frozenset[str]
     """The variables that may be read after it."""
@@ -135,18 +136,18 @@ class _FunctionRewriter:
         if isinstance(node, ast.AsyncFunctionDef):
             remedy = "Let the adapter call plain functions. `conform` checks a Raft on asyncio."
             return [ast.Expr(unsupported("a coroutine", remedy))]
-        if (guard := _guard_of_a_yield(node)) and not _is_context_manager(node):
-            what = "a generator that yields within `try` or `with`"  # closing it would run code
-            refusal = ast.Expr(unsupported(what, "Let it return a list."))
-            return [_located(refusal, guard.body[0])]
+        if node.name == "__del__":
+            return [ast.Expr(unsupported("a finalizer", "Call a method at the right time."))]
         context = _Context(frozenset(captured(node.body) | self._nonlocals))
         body = self._block(node.body, context)
         head: list[ast.stmt] = []
+        if guard := _guard_of_a_yield(node):
+            head.append(_located(ast.Expr(hook("require_context_manager")), guard.body[0]))
         if rest := node.args.vararg:  # `call_with_items` may have put rows into it
             head.append(ast.Assign([store(rest.arg)], hook("new_tuple", load(rest.arg))))
         if not self._emits:
             return [*head, *body]
-        parameters = {each.arg for each in ast.walk(node.args) if isinstance(each, ast.arg)}
+        parameters = parameters_of(node.args)
         producer = self._function(PRODUCER, [_EMIT], node.body, parameters | self._nonlocals, body)
         return [*head, producer, ast.Expr(ast.Yield(hook("Producer", load(PRODUCER))))]
 
@@ -224,13 +225,16 @@ class _FunctionRewriter:
     def _trystar(self, *_: object) -> list[ast.stmt]:
         return [ast.Expr(unsupported("`except*`", "Use `except`."))]
 
+    def _typealias(self, *_: object) -> list[ast.stmt]:
+        return [ast.Expr(unsupported("`type` within a function", "Define it in the module."))]
+
     def _global(self, *_: object) -> list[ast.stmt]:
         return []
 
     _nonlocal = _global
 
     def _import(self, node: ast.stmt, _: _Context) -> list[ast.stmt]:
-        return [_within("importing", [node])]
+        return [_within(hook("importing"), [node])]
 
     _importfrom = _import
 
@@ -246,8 +250,10 @@ class _FunctionRewriter:
         return ast.Assign([self._expression.visit(each) for each in targets], value)
 
     def _annassign(self, node: ast.AnnAssign, _: _Context) -> list[ast.stmt]:
-        value = node.value and self._expression.visit(node.value)
-        return [self._assignment([node.target], value)] if value else []
+        if node.value:
+            return [self._assignment([node.target], self._expression.visit(node.value))]
+        parts = (it for it in ast.iter_child_nodes(node.target) if isinstance(it, ast.expr))
+        return [ast.Expr(self._expression.visit(each)) for each in parts]
 
     def _augassign(self, node: ast.AugAssign, _: _Context) -> list[ast.stmt]:
         """The object and the key of the target are evaluated once, into variables."""
@@ -319,18 +325,20 @@ class _FunctionRewriter:
             )
             handlers.append(ast.copy_location(handler, each))
         ending = [ast.Pass(), *self._block(node.finalbody, context)]
-        body = [_within("handling", body)] if handlers else body
+        body = [_within(hook("Handling"), body)] if handlers else body
         return [ast.Try(body, handlers, self._block(node.orelse, context), ending)]
 
     def _with(self, node: ast.With, context: _Context) -> list[ast.stmt]:
-        items = [
-            ast.withitem(
-                hook("context", self._expression.visit(each.context_expr)),
-                each.optional_vars and self._expression.visit(each.optional_vars),
-            )
-            for each in node.items
-        ]
-        return [ast.With(items, self._block(node.body, context) or [ast.Pass()])]
+        body = self._block(node.body, context) or [ast.Pass()]
+        for each in reversed(node.items):
+            if each.optional_vars:
+                binding = self._assignment([each.optional_vars], load("__entered__"))
+                body.insert(0, ast.copy_location(binding, each.optional_vars))
+            manager = hook("context", self._expression.visit(each.context_expr))
+            ast.copy_location(manager, each.context_expr)
+            entry = ast.withitem(ast.NamedExpr(store("__manager__"), manager), store("__entered__"))
+            body = [ast.With([entry], [_within(hook("handling_by", load("__manager__")), body)])]
+        return body
 
     def _for(self, node: ast.For | ast.While, context: _Context) -> list[ast.stmt]:
         live = context.later | read_in_iteration(node) | read_first(node.orelse, set())
@@ -350,7 +358,9 @@ class _FunctionRewriter:
             functions = [self._function(name, [], node.body, live, body)]
             test: ast.expr = ast.Constant(None)
             if not (isinstance(node.test, ast.Constant) and node.test.value):
-                returning = ast.Return(self._expression.visit(node.test))
+                # As a value, ``a and b`` would have its truth tested twice.
+                truth = self._expression.visit(node.test), ast.Constant(True), ast.Constant(False)
+                returning = ast.Return(ast.IfExp(*truth))
                 outer = live | assigned([node.test])
                 functions.append(self._function(f"_{name}", [], [node.test], outer, [returning]))
                 test = load(f"_{name}")
@@ -380,7 +390,7 @@ class _FunctionRewriter:
 
 def _can_emit(node: _Function) -> bool:
     """Whether a function is a generator that may as well call the body of the loop over it. It must
-    not receive values, or return one."""
+    not receive values, return one, or run code when it is closed."""
     nodes = list(in_scope(node.body))
     yields = [each for each in nodes if isinstance(each, _YIELDS)]
     statements = {each.value for each in nodes if isinstance(each, ast.Expr)}
@@ -388,17 +398,14 @@ def _can_emit(node: _Function) -> bool:
         bool(yields)
         and statements.issuperset(yields)
         and not any(isinstance(each, ast.Return) and each.value for each in nodes)
-        and not _is_context_manager(node)
+        and not _guard_of_a_yield(node)
+        and not any("contextmanager" in ast.unparse(each) for each in node.decorator_list)
     )
 
 
 def _guard_of_a_yield(node: _Function) -> ast.Try | ast.With | None:
     guards = (each for each in in_scope(node.body) if isinstance(each, ast.Try | ast.With))
     return next((it for it in guards if {*map(type, in_scope([it]))} & {*_YIELDS}), None)
-
-
-def _is_context_manager(node: _Function) -> bool:
-    return any("contextmanager" in ast.unparse(each) for each in node.decorator_list)
 
 
 def _located(new: ast.stmt, source: ast.stmt) -> ast.stmt:
@@ -418,5 +425,5 @@ def _signal_is_not(value: ast.expr) -> ast.expr:
     return ast.Compare(load(_SIGNAL), [ast.IsNot()], [value])
 
 
-def _within(manager: str, body: list[ast.stmt]) -> ast.stmt:
-    return ast.With([ast.withitem(hook(manager))], body)
+def _within(manager: ast.expr, body: list[ast.stmt]) -> ast.stmt:
+    return ast.With([ast.withitem(manager)], body)

@@ -9,20 +9,34 @@ from collections.abc import Iterable, Iterator
 
 _COMPREHENSIONS = (ast.ListComp, ast.SetComp, ast.DictComp, ast.GeneratorExp)
 _SCOPES = (ast.FunctionDef, ast.AsyncFunctionDef, ast.Lambda, ast.ClassDef)
-_CONSUMERS = frozenset(
-    {"all", "any", "dict", "frozenset", "list", "max", "min", "next", "set", "sorted", "sum"}
-    | {"tuple"}
-)
+_CONSUMERS = frozenset({"all", "any", "dict", "frozenset", "list", "next", "set", "sum", "tuple"})
+_WITH_A_KEY = frozenset({"max", "min", "sorted"})
 _JUMPS = (ast.Return, ast.Raise, ast.Break, ast.Continue)
 
 
 def in_scope(nodes: Iterable[ast.AST]) -> Iterator[ast.AST]:
-    """The nodes, and all within them, but not within the functions and classes among them."""
+    """The nodes, and all within them, but not within the bodies of functions and classes."""
     waiting = list(nodes)
     while waiting:
         yield (node := waiting.pop())
         if not isinstance(node, _SCOPES):
             waiting += ast.iter_child_nodes(node)
+        elif not isinstance(node, ast.ClassDef):
+            waiting += _defaults(node) + getattr(node, "decorator_list", [])
+
+
+def _defaults(function: ast.FunctionDef | ast.AsyncFunctionDef | ast.Lambda) -> list[ast.expr]:
+    return [*function.args.defaults, *filter(None, function.args.kw_defaults)]
+
+
+def parameters_of(arguments: ast.arguments) -> set[str]:
+    """The names of a function's parameters."""
+    return {each.arg for each in ast.iter_child_nodes(arguments) if isinstance(each, ast.arg)}
+
+
+def targets_of(clauses: list[ast.comprehension]) -> set[str]:
+    """The variables of some clauses of a comprehension."""
+    return assigned(each.target for each in clauses)
 
 
 def assigned(nodes: Iterable[ast.AST]) -> set[str]:
@@ -54,17 +68,13 @@ def read(node: ast.AST) -> set[str]:
     """The variables that a node may read."""
     if isinstance(node, ast.Name):
         return set() if isinstance(node.ctx, ast.Store) else {node.id}
+    if isinstance(node, ast.Lambda):
+        return (read(node.body) - parameters_of(node.args)).union(*map(read, _defaults(node)))
     names: set[str] = set().union(*map(read, ast.iter_child_nodes(node)))
     if isinstance(node, ast.AugAssign) and isinstance(node.target, ast.Name):
         return names | {node.target.id}
     if isinstance(node, _COMPREHENSIONS):
-        own = {
-            it.id
-            for each in node.generators
-            for it in ast.walk(each.target)
-            if isinstance(it, ast.Name)
-        }
-        return names - own | read(node.generators[0].iter)
+        return names - targets_of(node.generators) | read(node.generators[0].iter)
     if isinstance(node, ast.Nonlocal):
         return set(node.names)
     return names
@@ -80,10 +90,14 @@ def captured(block: list[ast.stmt]) -> set[str]:
 
 
 def is_consumer(call: ast.Call) -> bool:
-    """Whether a call is, by its name, of a built-in function that keeps none of its arguments."""
+    """Whether a call is, by its name, of a built-in function that keeps neither its first argument
+    nor its ``key``."""
     if isinstance(call.func, ast.Attribute):
         return call.func.attr == "join" and isinstance(call.func.value, ast.Constant)
-    return isinstance(call.func, ast.Name) and call.func.id in _CONSUMERS
+    name = getattr(call.func, "id", None)
+    if name in _WITH_A_KEY:  # with several arguments, `max` returns one of them
+        return len(call.args) == 1 or ast.GeneratorExp not in map(type, call.args)
+    return name in _CONSUMERS and all(each.arg != "key" for each in call.keywords)
 
 
 def stored_generators(nodes: list[ast.AST]) -> Iterator[ast.GeneratorExp]:

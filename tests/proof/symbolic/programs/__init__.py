@@ -13,8 +13,8 @@ fails for each model that none of them uses.
 import sys
 
 FOLLOWED = ("scalars", "lists", "loops", "objects", "texts", "subsets", "orders", "guarded")
-FOLLOWED += ("evaluation_order", "mixed_classes")
-REFUSED = ("refused", "hidden_state", "refused_values", "refused_imitations")
+FOLLOWED += ("evaluation_order", "protocols", "mixed_classes")
+REFUSED = ("refused", "hidden_state", "refused_values", "refused_imitations", "refused_syntax")
 REFUSED += ("refused_texts",)
 DRAWN = ("of_sequences", "of_mappings", "of_iterators", "of_functions", "of_objects")
 DRAWN += ("of_environment",)
