@@ -39,8 +39,9 @@ from model_check.proof.core.path_questions import (
 )
 from model_check.proof.core.paths import CasePaths, large_style, paths_of, small_style
 from model_check.proof.core.paths_answer import paths_answer
-from model_check.proof.core.prove import CoreProof, in_order, prove_core
+from model_check.proof.core.prove import in_order, prove_core
 from model_check.proof.core.report import ProveCoreReport, core_part, paths_report
+from model_check.proof.core.result import CoreProof
 from model_check.proof.core.scope import (
     CHANGE_FEATURES,
     PATH_FEATURES,

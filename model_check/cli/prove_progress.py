@@ -21,8 +21,8 @@ from model_check.cli.prove_core import (
 )
 from model_check.cli.prove_variant import refutation, verdict_of
 from model_check.cli.verbose import verbose_option
-from model_check.proof.core.prove import CoreProof
 from model_check.proof.core.report import core_part
+from model_check.proof.core.result import CoreProof
 from model_check.proof.progress.answer import progress_answer
 from model_check.proof.progress.prove import ProgressProof, prove_progress
 from model_check.proof.progress.report import ProveProgressReport, progress_part

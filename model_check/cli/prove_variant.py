@@ -20,7 +20,7 @@ from model_check.plan.checking import PlanProgress, PlanSettings, check_by_plan
 from model_check.plan.core import CoreSubject
 from model_check.plan.features import ALL_FEATURES
 from model_check.proof.answer import proof_answer, theorem_answer
-from model_check.proof.core.prove import CoreProof, CoreVerdict
+from model_check.proof.core.result import CoreProof, CoreVerdict
 from model_check.proof.core.subject import ProofSubject
 from model_check.proof.failure import prove_or_explain
 from model_check.proof.prove import ProofResult

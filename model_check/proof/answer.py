@@ -15,7 +15,7 @@ from model_check.explain.advice import advice_after_stop
 from model_check.output.answer import Answer, Cause, Row, RunStep, Section
 from model_check.output.verdicts import AnyVerdict
 from model_check.proof.core.answer import ANY_SIZE, SCOPE_TITLE, bounds_of, core_answer
-from model_check.proof.core.prove import CoreProof
+from model_check.proof.core.result import CoreProof
 from model_check.proof.execution import SERVERS
 from model_check.proof.explanation import failure_headline, failure_rows
 from model_check.proof.extended_replay import TakenAction

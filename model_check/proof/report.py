@@ -6,8 +6,8 @@ from typing import Annotated, Literal
 from msgspec import UNSET, Meta, UnsetType
 
 from model_check.output.report import Count, Duration, Report, ReportPart
-from model_check.proof.core.prove import CoreProof, CoreVerdict
 from model_check.proof.core.report import CorePart, core_part
+from model_check.proof.core.result import CoreProof, CoreVerdict
 from model_check.proof.execution import SERVERS
 from model_check.proof.extended_replay import TakenAction
 from model_check.proof.progress.report import ProgressPart

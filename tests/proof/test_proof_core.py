@@ -15,9 +15,10 @@ from model_check.proof.core.calls import InterpretedCall
 from model_check.proof.core.case_proofs import CaseResult, OpenGoal, prove_case
 from model_check.proof.core.cases import interpreted
 from model_check.proof.core.goals import CaseGoals
-from model_check.proof.core.prove import CoreProof, prove_core
+from model_check.proof.core.prove import prove_core
 from model_check.proof.core.queries import GoalQueries
 from model_check.proof.core.replay import StepGivenUp, first_breach
+from model_check.proof.core.result import CoreProof
 from model_check.proof.core.scope import cases_of
 from model_check.proof.core.side_cases import initial_cases
 from model_check.proof.core.subject import ProofSubject

@@ -13,7 +13,7 @@ from model_check.proof.answer import proof_answer
 from model_check.proof.core.answer import core_answer
 from model_check.proof.core.case_proofs import CaseResult, OpenGoal
 from model_check.proof.core.models import StepInputs
-from model_check.proof.core.prove import CoreProof
+from model_check.proof.core.result import CoreProof
 from model_check.proof.core.subject import ProofSubject
 from model_check.proof.prove import ProofQuestion, ProofResult
 from model_check.support.deadline import Deadline

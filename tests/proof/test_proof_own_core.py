@@ -8,8 +8,9 @@ from model_check.proof.core.answer import core_answer
 from model_check.proof.core.case_proofs import CaseResult, OpenGoal, prove_case
 from model_check.proof.core.effects import without_effect
 from model_check.proof.core.models import StepInputs
-from model_check.proof.core.prove import CoreProof, prove_core
+from model_check.proof.core.prove import prove_core
 from model_check.proof.core.random_runs import breach_in_cluster
+from model_check.proof.core.result import CoreProof
 from model_check.proof.core.scope import OWN_EVENTS, cases_of
 from model_check.proof.core.subject import FIGURE_2, ProofSubject
 from raft_ref import (

@@ -11,8 +11,8 @@ from model_check.proof.core.backlogs import breach_in_backlog
 from model_check.proof.core.case_proofs import prove_case
 from model_check.proof.core.history import led_to
 from model_check.proof.core.monitor_methods import monitor_methods
-from model_check.proof.core.prove import CoreProof
 from model_check.proof.core.replay import MonitoredServerRun, first_breach
+from model_check.proof.core.result import CoreProof
 from model_check.proof.core.subject import ProofSubject
 from raft_ref import (
     AppendEntries,

@@ -28,7 +28,8 @@ that nothing but `MalformedEvent` is raised.
 - `real_runs` runs the code in a cluster. `cross_check` compares the formulas of each case with
   Python, through `calls`: on each step of those runs, and on an example for each branch. Most
   examples are `real_steps` that are chosen from `random_steps`.
-- `queries` asks a solver, `case_proofs` settles one case, and `prove` goes through all.
+- `queries` asks a solver, `case_proofs` settles one case, and `prove` goes through all to get a
+  `result`.
 
 None of the rest is trusted for a proof:
 

@@ -22,8 +22,8 @@ from model_check.proof.core.case_proofs import OpenGoal
 from model_check.proof.core.cross_check import DIFFERS, NOT_REPLAYED, OUTSIDE
 from model_check.proof.core.goals import TYPES
 from model_check.proof.core.locations import location_of_breach, location_of_goal
-from model_check.proof.core.prove import CoreProof
 from model_check.proof.core.replay import RuleBreach, as_python
+from model_check.proof.core.result import CoreProof
 from model_check.proof.core.scope import PROVED_FEATURES, READS, free_settings, has_changes
 from model_check.proof.core.scripts import script_text
 from model_check.proof.core.source_lines import path_lines, place_of, text_of

@@ -13,10 +13,9 @@ import gc
 from collections.abc import Callable, Generator, Sequence
 from concurrent.futures import wait
 from contextlib import closing
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import partial
 from time import monotonic
-from typing import Literal
 
 from model_check.proof.core import intersection
 from model_check.proof.core.backlogs import breach_in_backlog
@@ -33,15 +32,12 @@ from model_check.proof.core.case_proofs import (
 from model_check.proof.core.declarations import unmodelled
 from model_check.proof.core.effects import without_effect
 from model_check.proof.core.fresh_import import other_than_imported, other_than_loaded
-from model_check.proof.core.module_state import ModuleRefusal, module_refusals, users_modules
+from model_check.proof.core.module_state import module_refusals, users_modules
 from model_check.proof.core.random_runs import breach_in_cluster
 from model_check.proof.core.real_runs import obstacle_in_runs, real_runs
-from model_check.proof.core.replay import RuleBreach
+from model_check.proof.core.result import CoreProof
 from model_check.proof.core.scope import (
-    OWN_EVENTS,
-    Assumption,
     ProofCase,
-    assumptions_for,
     cases_of,
     cases_with_changes,
     has_changes,
@@ -50,92 +46,17 @@ from model_check.proof.core.scope import (
 from model_check.proof.core.side_cases import SideCase, crash_cases, disk_cases, initial_cases
 from model_check.proof.core.stages import STAGES
 from model_check.proof.core.subject import FIGURE_2, ProofSubject
-from model_check.proof.interpreter.machine import Way
 from model_check.proof.interpreter.values import OutsideSubset
-from model_check.proof.prove import ObligationResult, ProofQuestion, discharge
+from model_check.proof.prove import ProofQuestion, discharge
 from model_check.proof.solvers import SolverName, missing
 from model_check.support.deadline import Deadline, enforced
+from model_check.support.garbage import without_garbage_collection
 from model_check.support.worker_processes import leaving_interrupts_to_the_parent, workers
 from spec.monitor.profiles import ON_APPLY
 from spec.proof.clients import client_obligations
-from spec.proof.extended.scope import BASIC_CLUSTERS, EXTENDED_CLUSTERS, ProvedCluster
 from spec.proof.leases import lease_obligations
 from spec.proof.on_apply import on_apply_obligations
 from spec.proof.received import received_obligations
-
-type CoreVerdict = Literal["proved", "violated", "unknown"]
-
-
-@dataclass(frozen=True, slots=True)
-class CoreProof:
-    """The proof that a subject obeys the rules with some features."""
-
-    subject: ProofSubject
-    features: frozenset[str]
-    solvers: tuple[SolverName, ...]
-    cases: tuple[CaseResult, ...] = ()
-    left_out: int = 0
-    """The cases that were not tried, since time ran out or a violation was found."""
-    received: tuple[ObligationResult, ...] = ()
-    """The results for `received`, `clients`, `leases` and `on_apply` in `spec.proof`."""
-    obstacle: str | None = None
-    """The reason why the cases do not suffice for a proof; None if they do."""
-    seconds: float = 0.0
-    is_asynchronous: bool = False
-    """Whether it includes `disks`."""
-    stopped_by: str | None = None
-    """The deadline or interrupt, if that is the `obstacle`."""
-    random_breach: RuleBreach | None = None
-    """A breach from `random_runs`, `backlogs` or `intersection`."""
-    quorums: str | None = None
-    """The result on the subject's quorums, if they are no majorities."""
-    needing_majorities: frozenset[str] = frozenset()
-    """The features that cannot be proved with the subject's own quorums."""
-    refusals: tuple[ModuleRefusal, ...] = ()
-    """The lines of modules that the prover cannot read. The first is the `obstacle`."""
-
-    @property
-    def breach(self) -> RuleBreach | None:
-        """A run that breaks a rule."""
-        return self.random_breach or next((it.breach for it in self.cases if it.breach), None)
-
-    @property
-    def assumptions(self) -> list[Assumption]:
-        """All that the proof assumes of a run."""
-        usual = assumptions_for(self.features, is_asynchronous=self.is_asynchronous)
-        return usual if self.subject.gets_all_events else [*usual, OWN_EVENTS]
-
-    @property
-    def clusters(self) -> list[ProvedCluster]:
-        """The kinds of clusters that the proof covers."""
-        return [
-            each
-            for each in (*BASIC_CLUSTERS, *EXTENDED_CLUSTERS)
-            if (each.disks == "synchronous" or self.is_asynchronous)
-            and (each.membership == "fixed" or has_changes(self.features))
-            and (each.membership != "changes_on_apply" or ON_APPLY in self.features)
-        ]
-
-    @property
-    def replayed(self) -> frozenset[Way]:
-        """The sides of branches for which Python has given the result of the formulas."""
-        return frozenset[Way]().union(*(each.check.replayed for each in self.cases))
-
-    @property
-    def impossible(self) -> frozenset[Way]:
-        """The other sides of branches that some case has ruled out. In a proof, all cases have."""
-        return frozenset[Way]().union(*(it.check.impossible for it in self.cases)) - self.replayed
-
-    @property
-    def verdict(self) -> CoreVerdict:
-        """`proved` only if every solver has proved every goal of every case."""
-        if self.breach is not None:
-            return "violated"
-        is_whole = self.cases and self.received and not self.left_out and self.obstacle is None
-        replayed = self.replayed
-        is_open = any(each.open_goals or each.check.unsettled - replayed for each in self.cases)
-        is_open |= any(each.verdict != "proved" for each in self.received)
-        return "proved" if is_whole and not is_open else "unknown"
 
 
 def in_order[C, R](
@@ -152,7 +73,6 @@ def in_order[C, R](
                 deadline.check()
                 yield run(case)
         return
-    # Terms are never freed, so the collector would only walk them again and again.
     with workers(jobs, gc.disable) as pool:
         with leaving_interrupts_to_the_parent():
             futures = [pool.submit(run, case) for case in cases]
@@ -197,7 +117,8 @@ def prove_core(
     )
     run = _ProofRun(proof, jobs, deadline, seed, on_progress)
     try:
-        with deadline.phase("proving the core"):
+        # Terms are never freed, so the collector would only walk them again and again.
+        with deadline.phase("proving the core"), without_garbage_collection():
             with enforced(deadline):
                 # A variant's own rules are proved for majorities.
                 reason = obstacle or ("majorities" if subject.stated.has_formulas else None)

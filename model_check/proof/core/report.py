@@ -10,8 +10,8 @@ from model_check.proof.core.case_proofs import CaseResult
 from model_check.proof.core.goals import GoalKind
 from model_check.proof.core.path_questions import PathCover, PathPart
 from model_check.proof.core.paths import CasePaths
-from model_check.proof.core.prove import CoreProof, CoreVerdict
 from model_check.proof.core.replay import RuleBreach, RunDisk, as_python
+from model_check.proof.core.result import CoreProof, CoreVerdict
 from model_check.proof.core.scope import PROVED_FEATURES
 from model_check.proof.interpreter.machine import SourceLine
 from model_check.proof.prove import ObligationResult

@@ -1,8 +1,8 @@
 """Writes a counterexample of ``raft-ref prove core`` as Python, which takes its run again."""
 
 import raft_ref
-from model_check.proof.core.prove import CoreProof
 from model_check.proof.core.replay import RuleBreach, as_python
+from model_check.proof.core.result import CoreProof
 
 
 def pytest_text(proof: CoreProof, breach: RuleBreach) -> str:

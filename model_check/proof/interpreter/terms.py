@@ -308,19 +308,25 @@ def conjunction(parts: Iterable[Sym]) -> Sym:
         if part is FALSE:
             return FALSE
         known.update(conjuncts(part))
+    negations = [each for each in known if each.op == "not"]
+    if not known.isdisjoint([each.args[0] for each in negations]):
+        return FALSE
     # Look at each part ``not (a and b)``. It is dropped if ``not a`` is known, and becomes ``not
     # b`` if ``a`` is known.
-    for part in sorted((each for each in known if each.op == "not"), key=_ORDER):
-        denied = conjuncts(part.args[0])
-        if any(each.op == "not" and each.args[0] in known for each in denied) or (
-            len(denied) > 1 and any(~each in known for each in denied if each.op != "not")
-        ):
+    for part in sorted([each for each in negations if each.args[0].op == "and"], key=_ORDER):
+        denied = part.args[0].args
+        if not known.isdisjoint(_opposites(part.args[0])):
             known.remove(part)
         elif not known.isdisjoint(denied):
             known.remove(part)
             rest = [each for each in denied if each not in known]
             return conjunction((*known, ~_conjoined(rest)))
     return _conjoined(known)
+
+
+@cache
+def _opposites(formula: Sym) -> tuple[Sym, ...]:
+    return tuple(~each for each in formula.args)
 
 
 @cache

@@ -20,8 +20,8 @@ from model_check.proof.core.cases import InterpretedCase, interpreted
 from model_check.proof.core.goals import CaseGoals, CoreGoal, mishap_goals
 from model_check.proof.core.models import ModelSearch, StepInputs, universe_of
 from model_check.proof.core.module_state import varying_global
-from model_check.proof.core.prove import CoreProof, CoreVerdict
 from model_check.proof.core.queries import FOR_SEARCHES, GoalQueries, is_trivial
+from model_check.proof.core.result import CoreProof, CoreVerdict
 from model_check.proof.core.scope import ProofCase, cases_of
 from model_check.proof.core.subject import FIGURE_2, ProofSubject
 from model_check.proof.core.wishes import for_readers, is_plausible, of_a_run

@@ -6,9 +6,9 @@ from typing import Annotated, Literal
 from msgspec import Meta
 
 from model_check.output.report import Count, Duration, Report, ReportPart, part_from
-from model_check.proof.core.prove import CoreVerdict
 from model_check.proof.core.replay import as_python
 from model_check.proof.core.report import CorePart
+from model_check.proof.core.result import CoreVerdict
 from model_check.proof.progress.answer import ASSUMPTIONS, IN_PROSE, OF_MINORITY
 from model_check.proof.progress.prove import ProgressProof
 from model_check.proof.progress.runs import StuckRun
