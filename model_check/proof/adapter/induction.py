@@ -8,7 +8,7 @@ A message that arrives may be any that was sent, so its shape and its invariant 
 that its sender sends. Besides, it has the facts that `spec.proof.received` proves.
 """
 
-from collections.abc import Hashable, Mapping, Sequence
+from collections.abc import Hashable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import partial
 from typing import cast
@@ -88,6 +88,8 @@ class Induction:
         self._paths: Explored[Hashable, list[Path]] = Explored()
         self._possible: dict[int, Path] = {}
         """By id, the paths that were found possible. They stay so, as invariants get weaker."""
+        self._taken: dict[Case, tuple[int, list[Transition]]] = {}
+        """The transitions of each case, after the number of weakenings before they were found."""
         self.shapes: dict[int, dict[Shape, None]] = {}
         self.arrivals: dict[int, dict[Arrival, None]] = {}
         self.transitions: list[Transition] = []
@@ -102,6 +104,7 @@ class Induction:
         while True:
             self.shapes = {node: {} for node in self.subject.nodes}
             self.arrivals = {node: {} for node in self.subject.nodes}
+            self._taken = {}
             try:
                 self.abstraction.begin()
                 while self._take_round():
@@ -123,9 +126,12 @@ class Induction:
         of_event = self._received(case, self.shown_before(case).view)[1]
         return self.assumed(case.node, case.shape), *of_event
 
+    def _weakenings(self) -> int:
+        return sum(each.version for each in self.abstraction.invariants.values())
+
     def _progress(self) -> tuple[int, ...]:
-        weakenings = sum(each.version for each in self.abstraction.invariants.values())
-        return weakenings, *map(len, self.shapes.values()), *map(len, self.arrivals.values())
+        sizes = map(len, (*self.shapes.values(), *self.arrivals.values()))
+        return self._weakenings(), *sizes
 
     def _take_round(self) -> bool:
         """Take every path once, and return whether that has changed a shape or an invariant."""
@@ -158,14 +164,17 @@ class Induction:
     def _take_shape(self, node: int, shape: Shape) -> None:
         deliveries = [cases.delivery(node, shape, each) for each in self.arrivals[node]]
         for case in (*cases.local_cases(self.subject, node, shape), *deliveries):
-            self._take_case(case)
+            weakenings = self._weakenings()
+            if case not in self._taken or self._taken[case][0] != weakenings:
+                self._taken[case] = weakenings, [*self._transitions_of(case)]
+            self.transitions += self._taken[case][1]
         for path in self.abstraction.shown(node, shape).failing:
             conditions = (*path.conditions,)
             self._stop_if_refused(path, self.assumed(node, shape), conditions)
             if self.prover.is_possible(self.assumed(node, shape), conditions, ROUNDS):
                 self.transitions.append(Transition(Case(node, shape, "state"), path, conditions))
 
-    def _take_case(self, case: Case) -> None:
+    def _transitions_of(self, case: Case) -> Iterator[Transition]:
         assumed = self.assumed(case.node, case.shape)
         before = self.shown_before(case)
         message, of_event = self._received(case, before.view)
@@ -180,9 +189,9 @@ class Induction:
                     self.abstraction.stop_following(case.node, case.shape, path.error.address)
                 self._stop_if_refused(path, assumed, conditions)
                 transition = Transition(case, path, conditions, message)
-                self.transitions.append(transition)
                 if not path.error:
                     self._follow(transition, assumed, before.view)
+                yield transition
 
     def paths_of(self, case: Case) -> list[Path]:
         """The paths of a case under the basic candidates, as they are now."""
