@@ -8,11 +8,12 @@ import dataclasses
 import operator
 import os
 import re
+from abc import ABCMeta
 from collections import OrderedDict, defaultdict, deque
 from collections.abc import Callable
 from enum import EnumType
 from functools import _lru_cache_wrapper, cache, partial, reduce
-from inspect import CO_VARARGS, getattr_static, signature
+from inspect import CO_VARARGS, signature
 from types import (
     BuiltinFunctionType,
     FunctionType,
@@ -50,7 +51,7 @@ from model_check.proof.symbolic.operations import (
     wrapped,
 )
 from model_check.proof.symbolic.orders import refuse_order, require_order
-from model_check.proof.symbolic.own_operators import is_of_library
+from model_check.proof.symbolic.own_operators import is_of_library, special_method
 from model_check.proof.symbolic.primitives import refuse_arguments
 from model_check.proof.symbolic.refused_calls import RefusedCall, refused
 from model_check.proof.symbolic.scalars import decided
@@ -59,6 +60,7 @@ from model_check.proof.symbolic.unknown_methods import codec_of
 _OWN_FOLDER = os.path.dirname(__file__)
 _OBJECT_METHODS = ("__init__", "__getattribute__", "__new__", "__eq__")
 _SPECIAL_OF_SCALARS = re.compile(r"__(contains|eq|ge|getitem|gt|le|len|lt|ne|repr|str)__")
+_METACLASSES = (type, ABCMeta, EnumType)
 _COLLECTING = (dict, tuple, SimpleNamespace)
 _MAPPINGS = (dict, OrderedDict, defaultdict)
 _KEYWORDS: dict[Any, set[str]] = {
@@ -97,7 +99,8 @@ def _replacement(function: Any) -> Any:
             return function
         if function is dataclasses.replace:
             return _replaced
-    if kind is type or (kind is BuiltinFunctionType and type(function.__self__) is ModuleType):
+    is_built_in = kind is BuiltinFunctionType and type(function.__self__) is ModuleType
+    if is_built_in or kind in _METACLASSES:
         return _of_global(function)
     if is_stand_in(function):
         return function
@@ -106,7 +109,7 @@ def _replacement(function: Any) -> Any:
     if kind is partial:
         return partial(callee(function.func), *function.args, **function.keywords)
     if callable(function) and type(kind.__call__) is FunctionType and is_transparent(kind):
-        return callee(getattr_static(kind, "__call__").__get__(function, kind))
+        return callee(special_method(function, "__call__"))
     return _of_library(function)
 
 
@@ -342,7 +345,9 @@ def _cached(function: Any, /, *arguments: Any, **keywords: Any) -> Any:
 def _of_class(kind: type) -> Any:
     if type(kind) is EnumType:
         return partial(member_of, kind)
-    if issubclass(kind, BaseException) and not hasattr(kind, "__del__"):
+    if issubclass(kind, BaseException):
+        if hasattr(kind, "__del__") or any(vars(it).get("__slots__") for it in kind.__mro__):
+            return refused(kind)  # only the `args` and the `__dict__` of an exception are followed
         if dataclasses.is_dataclass(kind):
             prepare_class(kind)
         return _os_error if kind is OSError else kind

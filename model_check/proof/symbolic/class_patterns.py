@@ -55,6 +55,8 @@ def _may_be_internal(name: str) -> bool:
 def _tests_real_class(kind: Any) -> bool:
     """Whether `isinstance` asks only for the class that a value stands for."""
     test: object = type(kind).__instancecheck__
+    if issubclass(kind, Callable) and is_of_library(kind) and kind is not type:  # type: ignore[arg-type]
+        return False  # the method of a stand-in is another kind of function than the real one
     if test is type.__instancecheck__ or kind in (Sequence, Mapping):
         return True
     is_nominal = test is type(Protocol).__instancecheck__ and not kind._is_protocol

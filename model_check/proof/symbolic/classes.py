@@ -6,24 +6,58 @@ a prepared class behaves as before.
 """
 
 import dataclasses
+import operator
 import re
 import sys
 from functools import cached_property, partial
-from types import CodeType, FunctionType
+from types import CodeType, FunctionType, MethodDescriptorType, WrapperDescriptorType
 from typing import Any
 
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.identities import identical
 from model_check.proof.symbolic.objects import is_generated, once_per_class
+from model_check.proof.symbolic.own_operators import OPERATORS
 
 REWRITTEN: dict[int, CodeType] = {}
 """By id, the code of all rewritten modules, and of the functions in them."""
+_SPECIAL = "bool getattr getattribute hash iter len missing next"
+_OPERATORS = frozenset(
+    {name for name, it in vars(operator).items() if name.startswith("__") and callable(it)}
+    | {f"__{name}__" for name in _SPECIAL.split()}
+    | OPERATORS
+) - {"__class__"}
 _CALLBACK_OF_ATTRS = re.compile(r"__attr_(converter|factory|validator)_\w+|_\w+_key")
 
 
 def is_rewritten(function: Any) -> bool:
     """Whether a value is a function with a second body."""
     return type(function) is FunctionType and id(function.__code__) in REWRITTEN
+
+
+def defined[T](kind: T) -> T:
+    """The result of a ``class`` statement, with a guard for each operator that is no function.
+    `calls` refuses to make an object of such a class, but a module may have made one already."""
+    for name, member in [*vars(kind).items()] if issubclass(type(kind), type) else ():
+        if name in _OPERATORS:
+            own = member.__func__ if type(member) in (staticmethod, classmethod) else member
+            is_method = type(own) in (FunctionType, MethodDescriptorType, WrapperDescriptorType)
+            if callable(own) and not (is_method and (own is member or is_rewritten(own))):
+                setattr(kind, name, _Unfollowed(name, member))
+    return kind
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class _Unfollowed:
+    """An operator that only plain Python may use."""
+
+    name: str
+    member: Any
+
+    def __get__(self, thing: object, kind: type | None = None) -> Any:
+        if RUN.is_on and thing is not None:
+            RUN.refuse(f"a `{self.name}` that is no plain function", "Write it with `def`.")
+        member = self.member
+        return member.__get__(thing, kind) if hasattr(type(member), "__get__") else member
 
 
 @once_per_class

@@ -56,9 +56,9 @@ def accepted[E: BaseException](error: E, raiser: CodeType | None = None) -> E:
 
 
 def has_real_attribute(error: BaseException, name: str) -> bool:
-    """Whether an attribute of an exception is as in Python. A model fills in next to none, and an
-    exception of the prover's may be the context of any other."""
-    if name in ("__context__", "__traceback__"):
+    """Whether an attribute of an exception is as in Python. A model fills in next to none, and a
+    ``raise`` changes some in a way that no later path undoes."""
+    if name in ("__cause__", "__context__", "__suppress_context__", "__traceback__"):
         return False
     if name in ("__class__", "add_note") or (name == "args" and type(error) is KeyError):
         return True

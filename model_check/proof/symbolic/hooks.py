@@ -11,7 +11,7 @@ from typing import Any
 from model_check.proof.symbolic.branches import Signal
 from model_check.proof.symbolic.calls import call_with_all, call_with_items, callee, class_of
 from model_check.proof.symbolic.class_patterns import require_plain_patterns
-from model_check.proof.symbolic.classes import is_rewritten, prepare_class
+from model_check.proof.symbolic.classes import defined, is_rewritten, prepare_class
 from model_check.proof.symbolic.descriptions import ATOMS
 from model_check.proof.symbolic.execution import MOST_STATEMENTS, RUN, Place
 from model_check.proof.symbolic.handlers import (
@@ -79,6 +79,7 @@ __all__ = [
     "caught",
     "class_of",
     "context",
+    "defined",
     "each",
     "formatted",
     "handling_by",

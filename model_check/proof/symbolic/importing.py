@@ -29,6 +29,8 @@ _NEVER_IN_A_STEP = ("model_check", "spec", "pytest", "_pytest", "pluggy", "hypot
 """Large packages that a file with an adapter may import, such as a file of tests."""
 _STANDARD_LIBRARY = sysconfig.get_path("stdlib")
 """Found here, since that call may import, which must not happen inside an import."""
+_EARLIER_FILES: set[object] = set()
+"""The files of the modules that were imported before the rewriting began."""
 _GENERATED = re.compile(
     r"namedtuple_|\S+ <(frozen|attrs generated) |\S+ <string> __create_fn__|.* <module>$"
 )
@@ -52,20 +54,21 @@ def rewritten_code(file: str) -> CodeType:
 
 
 def _on_start(code: CodeType, _: int) -> object:
-    """Refuse a function that `exec` has made, if Python calls it as an operator or a property."""
+    """Refuse a function of the user's that was not rewritten, if Python calls it as an operator."""
     names = sys._getframe(1).f_globals
     module, file = str(names.get("__name__")), code.co_filename
-    is_earlier_copy = module.partition(".")[0] == "raft_ref"
-    is_imported = file == names.get("__file__") and (file not in RUN.files or is_earlier_copy)
+    is_imported = file == names.get("__file__")
+    is_library = is_imported and (file in _EARLIER_FILES or not _is_rewritten(module, file))
     is_generated = _GENERATED.match(f"{module} {file} {code.co_qualname}")
-    if id(code) in REWRITTEN or is_imported or is_generated:
+    if id(code) in REWRITTEN or is_library or is_generated:
         return sys.monitoring.DISABLE
     if RUN.is_on:
-        RUN.refuse(f"`{code.co_name}`, which `exec` or `eval` has made", "Write it in the module.")
+        RUN.refuse(f"`{code.co_name}`, which is in no imported source file", "Put it into one.")
     return None
 
 
 def _monitor() -> None:
+    _EARLIER_FILES.update(getattr(each, "__file__", None) for each in [*sys.modules.values()])
     monitoring = sys.monitoring
     tool = max(each for each in range(5) if monitoring.get_tool(each) is None)
     monitoring.use_tool_id(tool, __name__)

@@ -30,6 +30,7 @@ from model_check.proof.symbolic.orders import (
     is_unordered,
     require_order,
 )
+from model_check.proof.symbolic.own_operators import special_method
 from model_check.proof.symbolic.scalars import Choice, Number, index_term, number, term_from
 from model_check.proof.symbolic.stand_ins import StandIn, Unknown
 from model_check.proof.symbolic.subsets import SymbolicSubset, real
@@ -264,7 +265,7 @@ def _each_if_unchanged(container: Any, before: tuple[Any, ...], body: Body) -> A
 
 def _own_iterator(iterable: Any) -> Any:
     """The result of an ``__iter__`` that is written in Python."""
-    iterator = RUN.models.called(type(iterable).__iter__, iterable)
+    iterator = RUN.models.called(special_method(iterable, "__iter__"))
     if not hasattr(type(iterator), "__next__"):
         raise deliberate(TypeError("iter() returned a non-iterator"))
     return as_generated(iterator)

@@ -63,7 +63,7 @@ PURE: tuple[Any, ...] = (
     *DIGESTS,
 )
 TRANSPARENT = (
-    *(abs, object, slice, super, partial, contextlib.nullcontext),
+    *(abs, object, slice, partial, contextlib.nullcontext),
     *(operator.add, operator.sub, operator.eq, operator.ne, operator.not_, operator.neg),
     *(operator.lt, operator.le, operator.gt, operator.ge, operator.attrgetter, operator.itemgetter),
     *(dataclasses.replace, typing.cast, typing.assert_never),
@@ -162,6 +162,7 @@ def models() -> dict[Any, Callable[..., Any]]:
         repr: texts.representation,
         format: lambda value, specification="": texts.formatted((value, "", specification)),
         print: _print,
+        super: lambda kind, thing, /: real_call(super, kind, thing),
         any: own.any_of,
         all: own.all_of,
         sum: own.total,

@@ -139,6 +139,8 @@ def _require_like_the_real(thing: Any, name: str) -> None:
         is_right = name in methods and all(
             has_member(it, name) for it in (type(thing), thing.__class__)
         )
+    elif type(thing) is FunctionType and id(thing) not in RUN.shared:  # it was rewritten
+        is_right = name in ("__call__", "__name__") and not is_imitated_method(thing)
     else:
         is_right = not is_imitated_method(thing)
     if not is_right:

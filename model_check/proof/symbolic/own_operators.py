@@ -38,6 +38,12 @@ def is_of_library(kind: type) -> bool:
     return module.startswith(_PACKAGE) or (is_standard and (is_named_there or is_in_c))
 
 
+def special_method(thing: object, name: str) -> Any:
+    """The bound method that Python calls for an operation. Only the class of an object counts."""
+    kind = type(thing)
+    return next(vars(it)[name] for it in kind.__mro__ if name in vars(it)).__get__(thing, kind)
+
+
 @cache
 def _own_names(kind: Any) -> frozenset[str]:
     """The special methods in which a class differs from those of the library."""

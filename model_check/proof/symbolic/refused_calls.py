@@ -35,6 +35,8 @@ def refused(function: Any) -> RefusedCall:
     full_name = name if module in (None, "builtins") else f"{module}.{name}"
     if isinstance(function, type) and issubclass(function, list | set | int | str | deque):
         remedy = "Let the class keep such a value in an attribute, instead of inheriting from it."
+    elif isinstance(function, type) and issubclass(function, BaseException):
+        remedy = "Let the exception have no `__slots__` and no `__del__`."
     elif getattr(sys.modules.get(module or ""), "__file__", None) in RUN.files:
         remedy = (
             "Let the class inherit only from plain classes, and have no `__del__`, "

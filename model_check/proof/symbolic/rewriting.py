@@ -34,6 +34,7 @@ from model_check.proof.symbolic.iteration import PRODUCER
 from model_check.proof.symbolic.variables import (
     assigned,
     captured,
+    has_mangled_twins,
     in_scope,
     parameters_of,
     read,
@@ -82,6 +83,10 @@ class _Doubler:
             symbolic = ExpressionRewriter(self.visit, node).visit(node.body)
             result = copy.copy(result)
             result.body = ast.IfExp(is_on(), symbolic, result.body)
+        elif isinstance(node, ast.ClassDef):
+            result = copy.copy(result)
+            guard = ast.copy_location(hook_value("defined"), [*node.decorator_list, node][0])
+            result.decorator_list = [guard, *result.decorator_list]
         elif isinstance(node, _Function):
             result = copy.copy(result)
             result.body = self._bodies(node, result.body)
@@ -133,11 +138,8 @@ class _FunctionRewriter:
     def body(self) -> list[ast.stmt]:
         """The statements of the second body."""
         node = self._node
-        if isinstance(node, ast.AsyncFunctionDef):
-            remedy = "Let the adapter call plain functions. `conform` checks a Raft on asyncio."
-            return [ast.Expr(unsupported("a coroutine", remedy))]
-        if node.name == "__del__":
-            return [ast.Expr(unsupported("a finalizer", "Call a method at the right time."))]
+        if found := _obstacle(node):
+            return [_located(ast.Expr(unsupported(*found)), node.body[0])]
         context = _Context(frozenset(captured(node.body) | self._nonlocals))
         body = self._block(node.body, context)
         head: list[ast.stmt] = []
@@ -386,6 +388,18 @@ class _FunctionRewriter:
         else:
             loop.test = self._expression.visit(loop.test)
         return [loop]
+
+
+def _obstacle(node: _Function) -> tuple[str, str] | None:
+    """The reason to refuse a whole function, and the remedy; None if there is none."""
+    if isinstance(node, ast.AsyncFunctionDef):
+        remedy = "Let the adapter call plain functions. `conform` checks a Raft on asyncio."
+        return "a coroutine", remedy
+    if node.name == "__del__":
+        return "a finalizer", "Call a method at the right time."
+    if has_mangled_twins(node):
+        return "a private variable that also appears with its class's name", "Write it in one way."
+    return None
 
 
 def _can_emit(node: _Function) -> bool:

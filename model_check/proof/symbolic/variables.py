@@ -64,6 +64,13 @@ def assigned(nodes: Iterable[ast.AST]) -> set[str]:
     return names
 
 
+def has_mangled_twins(function: ast.AST) -> bool:
+    """Whether a function may name one variable in two ways, as ``__x`` and as ``_Class__x``."""
+    names = (each.id for each in ast.walk(function) if type(each) is ast.Name)
+    found = {name for name in names if name.startswith("_") and "__" in name}
+    return any(other.endswith(name) for name in found for other in found - {name})
+
+
 def read(node: ast.AST) -> set[str]:
     """The variables that a node may read."""
     if isinstance(node, ast.Name):

@@ -30,6 +30,12 @@ class _Callable:
         return 1
 
 
+class _Empty:
+    @staticmethod
+    def __iter__(*arguments):
+        return iter(arguments)
+
+
 class _Hiding(dict):
     def __iter__(self):
         return iter(())
@@ -77,6 +83,10 @@ def call_method_of_an_instance(a):
     function = _Callable()
     function.__call__ = lambda: a
     return function()
+
+
+def static_special_method(a):
+    return [a, *_Empty()]
 
 
 def lookup_that_does_not_iterate(a):

@@ -5,7 +5,7 @@ import enum
 import functools
 import itertools
 from dataclasses import dataclass, field
-from types import SimpleNamespace
+from types import MethodType, SimpleNamespace
 
 _NUMBERS = itertools.count()
 _MADE = {}
@@ -15,6 +15,16 @@ exec(compile("def is_none(*values): return values[-1] is None", __file__, "exec"
 class _Pair(enum.Enum):
     FIRST = (1, 2)
     __getitem__ = eval("lambda _, value: value is None")  # noqa: S307
+
+
+class _Kind(enum.Enum):
+    OF = 1
+    __getitem__ = staticmethod(type)
+
+
+@dataclass(slots=True)
+class _SlottedError(Exception):
+    entries: list
 
 
 @dataclass
@@ -31,6 +41,11 @@ class _Derived(_Base):
     @property
     def kind(self):
         return int
+
+    def last(self):
+        for __each in (1, 2):  # refused
+            pass
+        return _Derived__each  # noqa: F821
 
     def total(self):
         return sum(super().weight() for _ in (1,))  # refused
@@ -160,6 +175,35 @@ def call_of_generated_code(vote):
 
 def generated_code_as_an_operator(vote):
     return _Pair.FIRST[vote]  # refused
+
+
+def function_in_c_as_an_operator(a):
+    return _Kind.OF[a]  # refused
+
+
+def variable_with_two_names(a):
+    return _Derived().last()
+
+
+def exception_with_slots(a):
+    return _SlottedError(entries=[a])  # refused
+
+
+def cause_of_an_exception(a):
+    return KeyError(a).__cause__  # refused
+
+
+def annotations_of_an_inner_function(a):
+    def inner(term: int):
+        return term
+
+    return inner.__annotations__  # refused
+
+
+def class_of_a_method_in_a_pattern(log):
+    match log.append:
+        case MethodType():  # refused
+            return 1
 
 
 def factory_of_an_exception(a):
