@@ -9,7 +9,7 @@ import operator
 import os
 import re
 from abc import ABCMeta
-from collections import OrderedDict, defaultdict, deque
+from collections import OrderedDict
 from collections.abc import Callable
 from enum import EnumType
 from functools import _lru_cache_wrapper, cache, partial, reduce
@@ -62,12 +62,6 @@ _OBJECT_METHODS = ("__init__", "__getattribute__", "__new__", "__eq__")
 _SPECIAL_OF_SCALARS = re.compile(r"__(contains|eq|ge|getitem|gt|le|len|lt|ne|repr|str)__")
 _METACLASSES = (type, ABCMeta, EnumType)
 _COLLECTING = (dict, tuple, SimpleNamespace)
-_MAPPINGS = (dict, OrderedDict, defaultdict)
-_KEYWORDS: dict[Any, set[str]] = {
-    **{each: {"default", "key"} for each in (max, min)},
-    **{each: {"encoding", "errors"} for each in (bytes, str)},
-    deque: {"iterable", "maxlen"},
-}
 _OF_NAMED_TUPLES = tuple(f"namedtuple.<locals>.{it}" for it in ("_asdict", "_make", "_replace"))
 
 
@@ -171,7 +165,8 @@ def _takes(function: Any, *keywords: str) -> bool:
     except TypeError:
         return False
     except ValueError:  # Python does not tell its parameters
-        return function in _MAPPINGS or {*keywords} <= _KEYWORDS.get(function, set())
+        is_conversion = function in (bytes, int, str, type, vars)
+        return not is_conversion or {*keywords} <= {"base", "encoding", "errors"}
     return True
 
 
