@@ -5,9 +5,10 @@ that makes a difference raises an exception, and the prover must show that no st
 """
 
 from collections.abc import Iterable, Mapping
-from dataclasses import fields, is_dataclass
+from dataclasses import fields
 from enum import Enum
-from types import NoneType
+from functools import cached_property
+from types import MemberDescriptorType, NoneType
 from typing import Any
 
 from raft_ref import Appended, Apply, NodeState, Restore, Transition
@@ -20,16 +21,20 @@ class UnprovableOutput(Exception):
 
 
 def value_fields(classes: Iterable[Any]) -> FieldNames:
-    """The fields of those ``classes`` that are frozen dataclasses, and compare by their fields."""
+    """The fields of those ``classes`` that are frozen dataclasses, and compare all they hold."""
     return {each: tuple(it.name for it in fields(each)) for each in classes if _is_of_values(each)}
 
 
 def _is_of_values(kind: Any) -> bool:
-    if not (is_dataclass(kind) and vars(kind).get("__dataclass_params__")):
+    if "__dataclass_params__" not in vars(kind):
         return False
-    code = getattr(kind.__eq__, "__code__", None)
+    code = getattr(vars(kind).get("__eq__"), "__code__", None)
     is_generated = code is not None and code.co_filename == "<string>"
-    return is_generated and vars(kind)["__dataclass_params__"].frozen
+    members = [each for base in kind.__mro__ for each in vars(base).items()]
+    stored = {name for name, it in members if type(it) in (MemberDescriptorType, cached_property)}
+    compared = {each.name for each in fields(kind) if each.compare}
+    is_whole = stored | {each.name for each in fields(kind)} == compared
+    return is_generated and is_whole and vars(kind)["__dataclass_params__"].frozen
 
 
 def is_value(value: object, known: FieldNames) -> bool:
@@ -40,7 +45,9 @@ def is_value(value: object, known: FieldNames) -> bool:
     if isinstance(value, (tuple, frozenset)):
         return all(is_value(each, known) for each in value)
     names = known.get(type(value))
-    return names is not None and all(is_value(getattr(value, name), known) for name in names)
+    if names is None or (type(value).__dictoffset__ and not vars(value).keys() <= {*names}):
+        return False
+    return all(is_value(getattr(value, name), known) for name in names)
 
 
 def require_value(message: object, known: FieldNames) -> None:
@@ -52,7 +59,7 @@ def require_value(message: object, known: FieldNames) -> None:
     if not is_value(message, known):
         raise UnprovableOutput(
             "a message holds something other than ints, strings, bytes, None, enums, tuples, "
-            "frozensets and frozen dataclasses that compare by their fields"
+            "frozensets and frozen dataclasses that have only fields, and compare them all"
         )
 
 

@@ -214,8 +214,10 @@ def _role_name(state: NodeState) -> str:
 
 
 def _shown(entry: Entry) -> Json:
-    if entry.members is not None or not (VariantServer.has_own_entries or type(entry) is Entry):
-        raise VariantServer.conditions.UnprovableOutput("an entry has members, or an unknown class")
+    # `entries` relies on ``==``, so that must compare all that an entry holds.
+    if entry.members is not None or type(entry) not in VariantServer.value_fields:
+        what = "an entry has members, or is no frozen dataclass that compares all its fields"
+        raise VariantServer.conditions.UnprovableOutput(what)
     return {"term": entry.term, "command": entry.payload}
 
 

@@ -1,6 +1,6 @@
 """The adapter through which a variant is proved takes the steps that ``raft-ref check`` takes."""
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from enum import Enum
 
 import pytest
@@ -143,6 +143,22 @@ def test_only_values_are_copied_without_a_difference(part):
     assert not is_value(Stamped(1, None, time=(1, part)), known)
 
 
+@dataclass(frozen=True)
+class WithNotes:
+    def __post_init__(self):
+        object.__setattr__(self, "notes", [])
+
+
+@dataclass(frozen=True)
+class Dated(Entry):
+    date: int = field(default=0, compare=False)
+
+
+@pytest.mark.parametrize("value", [WithNotes(), Dated(1, "a")])
+def test_a_value_holds_only_fields_that_it_compares(value):
+    assert not is_value(value, value_fields([type(value)]))
+
+
 @pytest.mark.parametrize(
     ("outputs", "words"),
     [
@@ -150,6 +166,7 @@ def test_only_values_are_copied_without_a_difference(part):
         ([Apply(1, Entry(1, "a")), Restore(1, 1)], "a Restore follows"),
         ([Restore(2, 1), Restore(1, 1)], "a Restore follows"),
         ([Apply(1, Entry(1, None, Members(frozenset({1}))))], "has members"),
+        ([Apply(1, Dated(1, "a"))], "compares all its fields"),
     ],
 )
 def test_no_part_of_an_output_is_overlooked(serving, outputs, words):
