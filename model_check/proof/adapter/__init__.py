@@ -9,7 +9,7 @@ together give an inductive invariant, and under it each path must obey the guard
 - `import_reads`, `constants`, `serving`, `host_calls` and `plain_data` refuse an adapter whose own
   process would run otherwise. `survey` finds such obstacles before the proof.
 - `sampling` takes runs of `random_events`, from which `layout` learns which fields vary. `shapes`
-  makes these fields unknowns, after some `conversions`.
+  makes these fields unknowns, after some `conversions`. `forms` does both for elements of lists.
 - `abstraction` holds the shapes, each with the `candidates` for its invariant.
 - `cases` explores the paths of an event at a shape. `induction` follows all of them, and has the
   `invariants` weakened until every path keeps them. `doubling` refuses a number that doubles.

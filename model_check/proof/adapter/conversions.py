@@ -13,7 +13,7 @@ from collections.abc import Hashable, Iterable
 from contextlib import suppress
 from dataclasses import replace
 
-from model_check.proof.adapter.layout import labels_of
+from model_check.proof.adapter.forms import labels_of
 from model_check.proof.symbolic.descriptions import (
     Address,
     Compound,
@@ -77,7 +77,8 @@ class Conversions:
         first = self._first_keys.get(name)
         if value.kind is dict and first is not None and _is_indexed(value.keys, first):
             # The values get other addresses, so nothing may refer to them.
-            if not any(each[: len(address)] == address != each for each in shared):
+            is_shared = any(each[: len(address)] == address != each for each in shared)
+            if not (is_shared or value.is_frozen):
                 parts = Constant(first), Compound(list, (), value.parts), Constant(0), Constant(0)
                 return Compound(indexed_dict(), ("first", "rows", "gap", "gap_end"), parts)
             return value

@@ -1,6 +1,7 @@
 """Refuses a field that steps may multiply again and again. `symbolic.growth` gives the reason."""
 
 from collections import defaultdict
+from collections.abc import Iterator
 
 from model_check.proof.adapter.abstraction import SERVER
 from model_check.proof.adapter.goals import ANY_POSITION
@@ -11,7 +12,15 @@ from model_check.proof.adapter.words import in_words
 from model_check.proof.interpreter.terms import SymFunction
 from model_check.proof.symbolic.execution import RUN, Refused
 from model_check.proof.symbolic.formulas import at
-from model_check.proof.symbolic.growth import REMEDY, SMALL_LENGTHS, Update, doubling, is_scaled_up
+from model_check.proof.symbolic.growth import (
+    REMEDY,
+    SMALL_LENGTHS,
+    WITHOUT_FACTOR,
+    Update,
+    doubling,
+    is_huge,
+    is_scaled_up,
+)
 
 
 def refuse_doubling(induction: Induction) -> None:
@@ -21,11 +30,12 @@ def refuse_doubling(induction: Induction) -> None:
         for made in transition.made:
             for name in _numbers(made.shape):
                 updates[Update(name, at(made.binding[name], ANY_POSITION))].append(transition)
-    if SMALL_LENGTHS in RUN.assumptions:
-        for name, term in updates:
-            if is_scaled_up(term):
-                what = f"`{name.name}`, which may be too large for a length or a position"
-                raise Refused(what, "Store it without the large factor or constant.", None)
+    for name, term in (*_first_values(induction), *updates):
+        if SMALL_LENGTHS in RUN.assumptions and is_scaled_up(term):
+            what = f"`{name.name}`, which may be too large for a length or a position"
+            raise Refused(what, WITHOUT_FACTOR, None)
+        if is_huge(term):
+            raise Refused(f"`{name.name}`, which may exceed 2**64", WITHOUT_FACTOR, None)
     # Indexes in messages are often added, such as a first index and a number of entries.
     for update, does_so in doubling(updates, lambda each: each.name.startswith(SERVER)):
         for each in updates[update]:
@@ -35,6 +45,14 @@ def refuse_doubling(induction: Induction) -> None:
                 nodes = induction.names.by_rank(each.case.node)
                 field = name.name if name.domains else in_words(name(), nodes)
                 raise Refused(f"`{field}`, which may be multiplied without limit", REMEDY, None)
+
+
+def _first_values(induction: Induction) -> Iterator[Update]:
+    for node, paths in induction.starts.items():
+        for made in (
+            it for path in paths for it in induction.abstraction.of_state(node, path.value)
+        ):
+            yield from (Update(name, made.binding[name]) for name in _numbers(made.shape))
 
 
 def _numbers(shape: Shape) -> list[SymFunction]:

@@ -5,8 +5,9 @@ from functools import partial
 from types import BuiltinMethodType, MethodType
 from typing import Any
 
+from model_check.proof.adapter.forms import labels_of
 from model_check.proof.adapter.induction import Induction, Transition
-from model_check.proof.adapter.layout import is_list, labels_of
+from model_check.proof.adapter.layout import is_list
 from model_check.proof.adapter.result import ExampleStep
 from model_check.proof.adapter.views import KIND_NUMBERS, ROLE_NAMES, MessageView, ServerView
 from model_check.proof.interpreter.terms import Sym, conjunction

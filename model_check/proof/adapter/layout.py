@@ -6,17 +6,22 @@ value known, or makes it an unknown. A wrong choice costs time or a proof, but n
 `shapes` covers every value that arrives.
 """
 
-import re
 from collections import Counter, defaultdict, deque
 from collections.abc import Hashable, Iterable, Iterator
 from dataclasses import dataclass, field, replace
 from enum import Enum, auto
 
+from model_check.proof.adapter.forms import (
+    COMMAND,
+    MOST_CONSTANTS,
+    is_flat,
+    labels_of,
+    resolved,
+    with_form,
+)
 from model_check.proof.adapter.names import ServerNames
-from model_check.proof.interpreter.terms import ZERO
 from model_check.proof.symbolic.descriptions import (
     NO_ROWS,
-    AnyOrder,
     Compound,
     Constant,
     Description,
@@ -26,23 +31,13 @@ from model_check.proof.symbolic.descriptions import (
     Reference,
     Rows,
     Subset,
-    as_one_of,
-    integer_of,
     is_option,
     kind_of,
-    with_codes,
-    with_terms,
+    within_description,
 )
 from model_check.proof.symbolic.domains import COLLECTIONS
-from model_check.proof.symbolic.formulas import POSITION
-from model_check.proof.symbolic.heap import Encoding, copy_described
-from model_check.proof.symbolic.merging import merged_rows
-from model_check.proof.symbolic.objects import Attribute
 from model_check.proof.symbolic.opaques import joined, opaque_of, widened
 
-COMMAND = re.compile(r"v\d+")
-"""The commands of the random runs."""
-_MOST_CONSTANTS = 8
 _MOST_KEY_SETS = 8
 _ENOUGH_SIGHTINGS = 20
 _LISTS = (list, tuple, deque)
@@ -117,76 +112,9 @@ def is_data(value: Description) -> bool:
     return isinstance(value, Opaque) or kind_of(value) is not type(None)
 
 
-def label_of(key: Hashable, kind: object) -> str:
-    """How a part is written after its object."""
-    if isinstance(key, Attribute):
-        return f".{key.name}"
-    is_item = isinstance(kind, type) and issubclass(kind, dict)
-    return f"[{key!r}]" if is_item else f".{key}"
-
-
-def labels_of(value: Compound | Subset) -> list[str]:
-    """How each part of an object is written after it."""
-    if isinstance(value.kind, Encoding):
-        return [""]
-    keys = value.keys or getattr(value.kind, "_fields", ())
-    if len(keys) == len(value.parts):
-        return [label_of(key, value.kind) for key in keys]
-    return [f"[{place}]" for place in range(len(value.parts))]
-
-
 def is_list(value: Description) -> bool:
     """Whether a value is a plain list, tuple or deque."""
     return isinstance(value, Compound) and value.kind in _LISTS
-
-
-def as_form(value: Description) -> Description:
-    """An element of a list, with a term in place of each constant."""
-    if isinstance(value, Compound):
-        return Compound(value.kind, value.keys, tuple(map(as_form, value.parts)))
-    if isinstance(value, Constant) and not is_option(value.value):
-        copy = copy_described(value.value)
-        return value if copy == value else as_form(copy)
-    if (term := integer_of(value)) is not None:
-        return Integer(term)
-    if kind_of(value) is float or isinstance(value, Opaque):
-        return widened(opaque_of(value))
-    one_of = as_one_of(value)
-    if one_of and any(
-        type(it.value) is str and COMMAND.fullmatch(it.value) for _, it in one_of.options
-    ):
-        return OneOf(one_of.code, (), may_be_text=True)
-    return one_of or value
-
-
-def _skeleton(value: Description) -> Description:
-    """A form with 0 for each term, and any text in place of many strings."""
-    if isinstance(value, Compound):
-        return replace(value, parts=tuple(map(_skeleton, value.parts)))
-    if isinstance(value, OneOf) and (value.may_be_text or len(value.options) > _MOST_CONSTANTS):
-        # The command of a dummy or a no-op may be None, wherever entries are copied to.
-        others = (option for code, option in value.options if code < 0)
-        return OneOf(ZERO, with_codes([Constant(None), *others]), may_be_text=True)
-    return with_terms(value, lambda _: ZERO)
-
-
-def _is_flat(value: Description) -> bool:
-    if isinstance(value, Compound):
-        return value.kind is not AnyOrder and all(map(_is_flat, value.parts))
-    return not isinstance(value, Rows | Subset)
-
-
-def resolved(value: Description, root: Description, depth: int = 0) -> Description:
-    """A description with a copy in place of each reference into ``root``."""
-    if isinstance(value, Reference) and depth < _MOST_CONSTANTS:
-        target = root
-        for place in value.address:
-            assert isinstance(target, Compound | Subset)
-            target = target.parts[place]
-        return resolved(target, root, depth + 1)
-    if isinstance(value, Compound):
-        return replace(value, parts=tuple(resolved(each, root, depth) for each in value.parts))
-    return NO_ROWS if isinstance(value, Reference) else value
 
 
 class Layout:
@@ -198,6 +126,9 @@ class Layout:
         self.version = 0
         """It rises whenever a field gets another role, or more values for its unknown."""
         self._is_settled = False
+        self._seen: set[Hashable] = set()
+        """The parts without references that this version has learnt from, with their fields."""
+        self._part_names: dict[Hashable, list[str]] = {}
 
     def field_of(self, name: str, value: Description) -> Field:
         """The field for a value. A container has another one than a constant in the same place."""
@@ -208,8 +139,14 @@ class Layout:
             return self.fields[f"{name} {value.kind.__name__}"]
         return self.fields[name]
 
-    def parts_of(self, name: str, value: Compound | Subset) -> Iterator[str]:
+    def parts_of(self, name: str, value: Compound | Subset) -> list[str]:
         """The names of the fields of an object's parts. Those for all servers are one field."""
+        key = name, value.kind, value.keys, len(value.parts)
+        if (names := self._part_names.get(key)) is None:
+            names = self._part_names[key] = [*self._names_of_parts(name, value)]
+        return names
+
+    def _names_of_parts(self, name: str, value: Compound | Subset) -> Iterator[str]:
         for place, label in enumerate(labels_of(value)):
             is_by_server = _is_dict(value) and self.names.node_of(value.keys[place])
             yield f"{name}[*]" if is_by_server else name + label
@@ -221,7 +158,12 @@ class Layout:
         if self._is_settled:
             for own, before in touched.values():
                 self._settle(own)
-                self.version += _signature(own) != before
+                if _signature(own) != before:
+                    self._next_version()
+
+    def _next_version(self) -> None:
+        self.version += 1
+        self._seen.clear()
 
     def settle(self) -> None:
         """End the random runs, and give each field its role."""
@@ -235,14 +177,17 @@ class Layout:
             if own.role is Role.CHOICE:
                 own.forced.add(Role.KNOWN)
                 own.role = Role.KNOWN
-                self.version += 1
+                self._next_version()
 
     def _learn(self, name: str, value: Description, sighting: _Sighting) -> None:
-        if isinstance(value, Reference):
+        key = name, value, sighting.owner
+        if isinstance(value, Reference) or (self._is_settled and key in self._seen):
             return
         own = self.field_of(name, value)
         if self._is_settled:
             sighting.touched.setdefault(id(own), (own, _signature(own)))
+            if Reference not in map(type, within_description(value)):
+                self._seen.add(key)
         own.kinds.add(kind_of(value))
         if isinstance(value, Compound | Subset):
             self._learn_container(own, value, sighting)
@@ -271,7 +216,7 @@ class Layout:
     def _learn_constant(self, own: Field, value: Constant, sighting: _Sighting) -> None:
         if type(value.value) is str and COMMAND.fullmatch(value.value):
             own.forced.add(Role.TEXT)
-        elif value in own.values or len(own.values) <= 4 * _MOST_CONSTANTS:
+        elif value in own.values or len(own.values) <= 4 * MOST_CONSTANTS:
             roles = own.values.setdefault(value, set())
             roles.update(() if self._is_settled else (sighting.role,))
             own.by_owner[sighting.owner].add(value)
@@ -284,6 +229,7 @@ class Layout:
             own.is_route &= value.value is None or any(it in sighting.owner for it in names)
 
     def _learn_container(self, own: Field, value: Compound | Subset, sighting: _Sighting) -> None:
+        own.holds_only_servers &= all(map(_is_leaf, value.parts))
         if isinstance(value, Subset):
             own.forced.add(Role.SUBSET)
             own.is_sorted &= value.is_sorted
@@ -297,7 +243,6 @@ class Layout:
         nodes = [self.names.node_of(each) for each in members if own.holds_only_servers]
         own.holds_only_servers &= None not in nodes and len({*nodes}) == len(nodes)
         own.holds_only_servers &= value.kind in (list, dict, set, frozenset)
-        own.holds_only_servers &= all(_is_leaf(each) for each in value.parts)
         if own.holds_only_servers and members:
             own.some_member = members[0]
         own.is_by_server |= any(self.names.node_of(each) for each in value.keys[:1])
@@ -311,16 +256,15 @@ class Layout:
 
     def _learn_rows(self, own: Field, value: Compound, sighting: _Sighting) -> None:
         for part in value.parts:
-            if part in own.elements:
+            # A part with a reference is never among the elements, since it is not its own copy.
+            if part in own.elements or (copy := resolved(part, sighting.root)) in own.elements:
                 continue
-            own.elements.add(part)
+            own.elements.add(copy)
             own.forced.update([Role.ROWS] * isinstance(part, Rows))
-            for form in part.forms if isinstance(part, Rows) else [resolved(part, sighting.root)]:
-                own.can_be_rows &= _is_flat(form)
-                new = _skeleton(as_form(form))
-                if own.can_be_rows and new not in own.forms.forms:
-                    both = merged_rows(POSITION > 0, own.forms, Rows(ZERO, (new,)), ZERO)
-                    own.forms = Rows(ZERO, tuple(map(_skeleton, both.forms)))
+            for form in part.forms if isinstance(part, Rows) else [copy]:
+                own.can_be_rows &= is_flat(form)
+                if own.can_be_rows:
+                    own.forms = with_form(own.forms, form)
 
     def _settle(self, own: Field) -> None:
         is_container = not own.kinds.isdisjoint((*_LISTS, set, frozenset)) or not own.values
@@ -338,7 +282,7 @@ class Layout:
         if own.holds_only_servers and is_varied:
             return Role.SUBSET
         if has_lists and (own.variety > 2 or Role.ROWS in own.forced):
-            is_regular = own.can_be_rows and len(own.forms.forms) <= _MOST_CONSTANTS
+            is_regular = own.can_be_rows and len(own.forms.forms) <= MOST_CONSTANTS
             return Role.ROWS if is_regular else Role.OPAQUE
         # Such dicts are mostly statistics, which gain a key with each new kind of event.
         is_tally = not own.is_by_server and not own.kinds.isdisjoint((Counter, defaultdict))
@@ -346,7 +290,7 @@ class Layout:
 
     def _of_message(self, own: Field, values: list[object]) -> Role:
         """The role of a message's field that has had only constants."""
-        if float in own.kinds or (int not in own.kinds and own.variety > _MOST_CONSTANTS):
+        if float in own.kinds or (int not in own.kinds and own.variety > MOST_CONSTANTS):
             return Role.OPAQUE
         is_fixed = len(values) == 1 and own.sightings > _ENOUGH_SIGHTINGS
         return Role.INTEGER if int in own.kinds and not (own.is_route or is_fixed) else Role.KNOWN
@@ -365,7 +309,7 @@ class Layout:
         others = [each for each in values if self.names.node_of(each) is None]
         if len(others) <= 1 and len(values) - len(others) == len(self.names.nodes):
             return Role.SERVER
-        if float in own.kinds or (int not in own.kinds and len(values) > _MOST_CONSTANTS):
+        if float in own.kinds or (int not in own.kinds and len(values) > MOST_CONSTANTS):
             return Role.OPAQUE
         if int in own.kinds:
             return Role.INTEGER

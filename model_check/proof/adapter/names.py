@@ -8,7 +8,7 @@ only once. Nothing is assumed by that: each server's code is still run.
 from collections.abc import Hashable, Iterator, Mapping
 
 from model_check.proof.symbolic.descriptions import Compound, Constant, Description
-from model_check.proof.symbolic.heap import built, is_constant
+from model_check.proof.symbolic.heap import built
 
 
 class ServerNames:
@@ -30,7 +30,7 @@ class ServerNames:
 
     def node_of(self, value: object) -> int | None:
         """The server that a value names."""
-        if type(value) in (bool, float):
+        if not _is_name(value):
             return None
         found = (node for own in self._spellings for node, name in own.items() if name == value)
         return next(found, None)
@@ -49,6 +49,12 @@ class ServerNames:
         return self.by_rank(own).index(node)
 
 
+def _is_name(value: object) -> bool:
+    """Whether a value may name a server. One that only equals a name, as True does, may not."""
+    parts = value if type(value) is tuple else (value,)
+    return all(type(each) is int or type(each) is str for each in parts)
+
+
 def _constants(
     value: Description, place: tuple[Hashable, ...]
 ) -> Iterator[tuple[object, Hashable]]:
@@ -58,6 +64,6 @@ def _constants(
     elif isinstance(value, Compound):
         if value.kind is tuple and all(isinstance(each, Constant) for each in value.parts):
             whole = built(value)
-            yield from [(place, whole)] if is_constant(whole) and len(whole) == 2 else ()
+            yield from [(place, whole)] if _is_name(whole) and len(whole) == 2 else ()
         for key, part in zip(value.keys, value.parts, strict=False):
             yield from _constants(part, (*place, key))

@@ -8,18 +8,19 @@ else, such as the role, the classes and the aliases, is the same in all states o
 from collections.abc import Hashable, Iterator
 from dataclasses import dataclass, field, replace
 from functools import partial, reduce
-from typing import NamedTuple
+from typing import NamedTuple, NoReturn
 
-from model_check.proof.adapter.layout import (
-    Field,
-    Layout,
-    Role,
+from model_check.proof.adapter.forms import (
+    Columns,
     as_form,
-    is_data,
-    is_list,
+    columns_of,
     labels_of,
+    number_of_form,
     resolved,
+    symbol,
+    with_columns,
 )
+from model_check.proof.adapter.layout import Field, Layout, Role, is_data, is_list
 from model_check.proof.interpreter.terms import (
     FALSE,
     ONE,
@@ -46,14 +47,14 @@ from model_check.proof.symbolic.descriptions import (
     as_one_of,
     integer_of,
     kind_of,
+    part_at,
     with_codes,
     with_terms,
     within_description,
 )
 from model_check.proof.symbolic.execution import Refused
 from model_check.proof.symbolic.formulas import POSITION, unknown
-from model_check.proof.symbolic.loop_heads import term_like
-from model_check.proof.symbolic.merging import concatenated, merged
+from model_check.proof.symbolic.merging import concatenated
 
 
 class Leaf(NamedTuple):
@@ -94,6 +95,7 @@ class Shape:
 
 
 Binding = dict[SymFunction, Sym]
+_KEEP_A_COPY = "Keep a copy in one of the two places."
 
 
 class Generalised(NamedTuple):
@@ -167,17 +169,29 @@ class _Generaliser:
         return Shape(description, (*self._leaves,), (*self._tables,), domain, signature)
 
     def _with_frozen(self, value: Description, address: Address) -> Description:
+        is_frozen = any(address[: len(it)] == it for it in self._frozen)
+        if is_frozen and isinstance(value, Subset) and value.kind is not frozenset:
+            what = f"a {value.kind.__name__} of servers that an element of a list holds too"
+            raise Refused(what, _KEEP_A_COPY, None)
         if not isinstance(value, Compound | Opaque):
             return value
-        is_frozen = value.is_frozen or any(address[: len(it)] == it for it in self._frozen)
+        is_frozen |= value.is_frozen
         if isinstance(value, Opaque):
             return replace(value, is_frozen=is_frozen)
         parts = (self._with_frozen(it, (*address, place)) for place, it in enumerate(value.parts))
         return replace(value, parts=tuple(parts), is_frozen=is_frozen)
 
+    def _freeze_targets(self, value: Description) -> None:
+        """Freeze each object that can be reached from a value by references."""
+        for each in within_description(value):
+            if isinstance(each, Reference) and each.address not in self._frozen:
+                self._frozen.add(each.address)
+                self._freeze_targets(part_at(self._root, each.address))
+
     def _unknown(self, place: _Place, term: Sym, suffix: str = "") -> Sym:
-        function = unknown(_symbol(place.name + suffix), 0, term.is_bool)
-        assert function not in self.binding, place.name
+        function = unknown(symbol(place.name + suffix), 0, term.is_bool)
+        if function in self.binding:
+            _refuse_name(place)
         self.binding[function] = term
         return function()
 
@@ -200,7 +214,7 @@ class _Generaliser:
             role = self._collapsed.get(value.address[:depth])
             if role is Role.OPAQUE:
                 what = f"`{place.name}`, which is also within a container that is not followed"
-                raise Refused(what, "Keep a copy in one of the two places.", None)
+                raise Refused(what, _KEEP_A_COPY, None)
             if role is Role.ROWS:
                 self._frozen.add(place.address)
                 return self._of(resolved(value, self._root), place)
@@ -208,7 +222,7 @@ class _Generaliser:
         return value
 
     def _places(self, value: Compound | Subset, place: _Place) -> Iterator[_Place]:
-        fields = [*self._layout.parts_of(place.field, value)]
+        fields = self._layout.parts_of(place.field, value)
         listed = self._servers_of_list(value, place)
         for number, (name, label) in enumerate(zip(fields, labels_of(value), strict=True)):
             rank = place.rank
@@ -261,10 +275,14 @@ class _Generaliser:
             self._leaves.append(Leaf(number, place.rank, place.is_there))
             return Integer(number)
         one_of = as_one_of(value)
+        if one_of and one_of.may_be_text and own.role is not Role.TEXT:  # as in an entry's alias
+            own = Field({it: set() for _, it in one_of.options}, role=Role.TEXT)
         if one_of and own.role in (Role.SERVER, Role.CHOICE, Role.TEXT):
             return self._of_choice(value, own, place)
         if isinstance(value, OneOf):
             self.undecided = self.undecided or value
+        elif not isinstance(value, Constant):  # its terms would keep the unknowns of this step
+            raise Refused(f"the value of `{place.name}`", "Let it hold one kind of value.", None)
         if own.variety > 1 or not (own.is_route or place.field.startswith("self")):
             self._known.add((place.name, value))
         return value
@@ -293,13 +311,16 @@ class _Generaliser:
         return shape
 
     def _of_subset(self, value: Compound | Subset, own: Field, place: _Place) -> Subset:
+        if isinstance(value, Compound) and value.is_frozen:
+            self._frozen.add(place.address)
         keys: list[Hashable] = [*value.keys]
         if isinstance(value, Compound) and value.kind is list:
             keys = [each.value for each in value.parts if isinstance(each, Constant)]
         are_there = value.has if isinstance(value, Subset) else [TRUE] * len(keys)
         given = dict(zip(keys, are_there, strict=True))
         ranked = self._names.spelt_like(keys[0] if keys else own.some_member, self._own)
-        if not given.keys() <= {*ranked}:
+        is_whole = isinstance(value, Subset) or len(given) >= len(value.parts)
+        if not (is_whole and given.keys() <= {*ranked} and all(map(self._names.node_of, keys))):
             raise Refused(f"`{place.name}`, which names servers in two ways", "Use one.", None)
         has = []
         for rank, key in enumerate(ranked):
@@ -316,9 +337,10 @@ class _Generaliser:
         """The shape of a dict by server, with an unknown for the value of each key."""
         of_values = self._layout.fields[f"{place.field}[*]"]
         is_number = int in of_values.kinds and of_values.kinds <= {int}
-        absent = Integer(ZERO) if is_number else next(iter(of_values.values))
+        absent = Integer(ZERO) if is_number else next(iter(of_values.values), Constant(""))
         shape = replace(shape, parts=tuple(stored.get(key, absent) for key in shape.keys))
-        as_unknown = replace(of_values, role=Role.INTEGER if is_number else Role.CHOICE)
+        role = Role.TEXT if of_values.role is Role.TEXT else Role.CHOICE
+        as_unknown = replace(of_values, role=Role.INTEGER if is_number else role)
         places = zip(shape.parts, self._places(shape, place), shape.has, strict=True)
         parts = (
             self._of_leaf(part, as_unknown, at._replace(is_there=it)) for part, at, it in places
@@ -327,8 +349,7 @@ class _Generaliser:
 
     def _of_rows(self, value: Compound, own: Field, place: _Place) -> Compound:
         self._collapsed[place.address] = Role.ROWS
-        inner = (each for part in value.parts for each in within_description(part))
-        self._frozen.update(each.address for each in inner if isinstance(each, Reference))
+        self._freeze_targets(value)
         items = (
             replace(part, forms=tuple(map(as_form, part.forms)))
             if isinstance(part, Rows)
@@ -336,16 +357,21 @@ class _Generaliser:
             for part in value.parts
         )
         rows = reduce(concatenated, items, NO_ROWS)
-        name = _symbol(place.name)
-        columns: dict[Sym, tuple[int, ...] | None] = {}
-        forms = tuple(_with_columns(form, f"{name}[i]", columns) for form in own.forms.forms)
+        name = symbol(place.name)
+        columns: Columns = {}
+        forms = tuple(with_columns(form, f"{name}[i]", columns) for form in own.forms.forms)
         tag = unknown(f"form of {name}[i]", 1)(POSITION) if len(forms) > 1 else ZERO
         if len(forms) > 1:
             columns[tag] = tuple(range(len(forms)))
+        if any(column.data in self.binding for column in columns):
+            _refuse_name(place)
         self.binding.update((column.data, ZERO) for column in columns)
         for when, form in rows.cases():
-            number = next(it for it, own in enumerate(forms) if merged(POSITION > 0, own, form))
-            pairs = [*_columns_of(forms[number], form)]
+            if (number := number_of_form(own.forms, form)) is None:
+                raise Refused(f"the elements of `{place.name}`", "Give them one structure.", None)
+            pairs = [*columns_of(forms[number], form)]
+            if len(dict(pairs)) < len(pairs):
+                _refuse_name(place)
             if len(forms) > 1:
                 pairs.append((tag, term_of(number)))
             for column, term in pairs:
@@ -359,40 +385,11 @@ class _Generaliser:
         return replace(value, parts=(Rows(length, forms, tag),))
 
 
-def _symbol(name: str) -> str:
-    """A name that SMT-LIB can quote."""
-    return name.replace("|", "/").replace("\\", "/").encode("ascii", "namereplace").decode()
+def _refuse_name(place: _Place) -> NoReturn:
+    """Refuse two values that would get one unknown."""
+    raise Refused(f"two values with the name `{place.name}`", "Give their keys other names.", None)
 
 
 def _recoded(value: Description, codes: dict[Constant, Sym]) -> Sym:
     assert isinstance(value, OneOf)
     return value.mapped(codes.__getitem__, value.code)
-
-
-def _with_columns(
-    form: Description, name: str, columns: dict[Sym, tuple[int, ...] | None]
-) -> Description:
-    """A form with a column for each term. Forms that have a field in common share its column."""
-    if isinstance(form, Compound):
-        pairs = zip(form.parts, labels_of(form), strict=True)
-        parts = (_with_columns(part, _symbol(name + label), columns) for part, label in pairs)
-        return replace(form, parts=tuple(parts))
-    if isinstance(form, Integer):
-        columns[column := unknown(name, 1)(POSITION)] = None
-        return Integer(column)
-    if isinstance(form, OneOf):
-        column = unknown(f"{name} ", 1)(POSITION)
-        columns[column] = (*{*(columns.get(column) or ()), *(code for code, _ in form.options)},)
-        return replace(form, code=column)
-    return form
-
-
-def _columns_of(shape: Description, form: Description) -> Iterator[tuple[Sym, Sym]]:
-    """Each column of a shape's form, with the term that an element of that form has for it."""
-    if isinstance(shape, Compound):
-        assert isinstance(form, Compound)
-        for pair in zip(shape.parts, form.parts, strict=True):
-            yield from _columns_of(*pair)
-    elif isinstance(shape, Integer | OneOf):
-        term = term_like(shape, form)
-        yield (shape.term if isinstance(shape, Integer) else shape.code), term

@@ -65,7 +65,7 @@ def take_step(subject: Subject, server: Any, event: str, *arguments: object) -> 
     """Take a step on the current path."""
     returned, outputs = outputs_of(subject, server, event, *arguments)
     messages = in_one_order(returned)  # the network keeps no order
-    if type(messages) not in (list, SymbolicList):
+    if type(messages) not in (list, SymbolicList) or messages.__class__ is not list:
         RUN.refuse(f"the result of `{event}`", "It must be the list of the messages that are sent.")
     require_json(copy_described((returned, outputs)), f"the reply to `{event}`")
     sent = []

@@ -6,6 +6,7 @@ each of its paths (`Snapshot`), and what the path has changed is kept as an `Out
 """
 
 import gc
+import math
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
@@ -19,9 +20,11 @@ from model_check.proof.symbolic.descriptions import (
     Address,
     Constant,
     Description,
+    Reference,
     Rows,
     with_terms,
 )
+from model_check.proof.symbolic.errors import accepted
 from model_check.proof.symbolic.execution import (
     RUN,
     Branch,
@@ -32,12 +35,21 @@ from model_check.proof.symbolic.execution import (
 )
 from model_check.proof.symbolic.heap import Builder, Describer
 from model_check.proof.symbolic.merging import merged
-from model_check.proof.symbolic.objects import Contents, contents, fill, has_identity, is_value_kind
+from model_check.proof.symbolic.objects import (
+    Contents,
+    contents,
+    fill,
+    has_identity,
+    is_value_kind,
+    objects_being_made,
+    once_per_class,
+    parts_of_error,
+)
 from model_check.proof.symbolic.stand_ins import ListStore, StandIn, Store, SubsetStore
 
 _RESULT = (-1,)
 """The address of what a part returns. That of an object of the snapshot is its number, and
-those of its functions are lower."""
+those of its pinned objects are lower."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,7 +82,7 @@ class Outcome:
 
 
 def _contents(thing: Any) -> Contents | None:
-    if not isinstance(thing, SubsetStore):
+    if not issubclass(type(thing), SubsetStore):
         return contents(thing)
     values = thing.real, thing.is_sorted, *thing.has.values(), *thing.stored.values()
     return Contents(thing.kind, tuple(thing.has), values)
@@ -85,23 +97,27 @@ class Snapshot:
         self.objects: list[Any] = []
         self._contents: list[Contents] = []
         self._iterators: set[int] = set()
-        self._functions: dict[Address, object] = {}
+        self._pinned: dict[Address, object] = {}
+        """The objects that a part cannot change, but whose identity must be kept: functions,
+        exceptions, NaNs, and frozen objects that are being made."""
+        self._being_made = objects_being_made()
         seen: dict[int, object] = {}
-        waiting: list[Any] = [*roots]
+        waiting: list[Any] = [*(earlier.objects if earlier else ()), *roots]
         references: Counter[int] = Counter()
         while waiting:
             thing = waiting.pop()
             if earlier:
                 references[id(thing)] += 1
             kind = type(thing)
-            if kind in ATOMS or id(thing) in seen or id(thing) in RUN.shared or _is_leaf(kind):
+            is_atom = kind in ATOMS and not (kind is float and math.isnan(thing))
+            if is_atom or id(thing) in seen or id(thing) in RUN.shared or _is_leaf(kind):
                 continue
             seen[id(thing)] = thing
             waiting += self._add(thing)
         self._addresses: dict[int, Address] = {
             id(each): (number,) for number, each in enumerate(self.objects)
         }
-        self._addresses |= {id(each): address for address, each in self._functions.items()}
+        self._addresses |= {id(each): address for address, each in self._pinned.items()}
         self.holders: set[int] = set()
         """The numbers of the objects that have such a list. A path must `install` them anew."""
         if earlier:
@@ -122,29 +138,39 @@ class Snapshot:
         if found is None:
             if isinstance(thing, Iterator):
                 self._iterators.add(id(thing))
-            if isinstance(thing, BaseException):
-                return (*thing.args, *vars(thing).values())
-            return gc.get_referents(thing)
-        if has_identity(found.kind):
-            self._functions[-2 - len(self._functions),] = thing
-        if isinstance(thing, SubsetStore) or not is_value_kind(found.kind):
+            if isinstance(thing, BaseException | float):
+                self._pin(thing)
+            is_error = isinstance(thing, BaseException)
+            return parts_of_error(thing) if is_error else gc.get_referents(thing)
+        kind = type(thing)
+        if issubclass(kind, SubsetStore) or not is_value_kind(found.kind):
             self.objects.append(thing)
             self._contents.append(found)
-        has_own_keys = isinstance(thing, dict | set | frozenset)
+        elif has_identity(found.kind) or id(thing) in self._being_made:
+            self._pin(thing)
+        if kind in (set, frozenset) and len(thing) > 1 and not ATOMS.issuperset(map(type, thing)):
+            _require_no_identities(*thing)
+        has_own_keys = issubclass(kind, (dict, set, frozenset))
         return found.keys + found.values if has_own_keys else found.values
+
+    def _pin(self, thing: object) -> None:
+        self._pinned[-2 - len(self._pinned),] = thing
+
+    @property
+    def is_empty(self) -> bool:
+        """Whether it has met only values, which any path can take for its own."""
+        return not (self.objects or self._pinned or self._iterators)
 
     def changed(self) -> list[int]:
         """The numbers of the objects that hold something else now."""
         numbers = []
         for number, old in enumerate(self._contents):
             new = _contents(self.objects[number])
-            assert new is not None
+            if new is None:
+                RUN.refuse("an attribute that hides an item or a slot", "Give it another name.")
             is_alike = new.kind is old.kind and len(new.values) == len(old.values)
             is_alike = is_alike and len(new.keys) == len(old.keys)
-            if not (
-                is_alike
-                and all(map(_are_one, new.keys + new.values, old.keys + old.values, strict=False))
-            ):
+            if not (is_alike and _are_the_same(new.keys + new.values, old.keys + old.values)):
                 numbers.append(number)
         return numbers
 
@@ -175,8 +201,11 @@ class Snapshot:
             except BaseException as raised:
                 error = raised
                 note_traceback(raised)
-                _require_no_objects(raised)
-            describer = Describer(self._addresses)
+                if id(raised) in self._addresses:  # a later path has another object in its place
+                    value = raised
+                elif RUN.handlers:
+                    _require_no_objects(raised)
+            describer = Describer(self._addresses, owners)
             changes = {
                 number: describer.describe_parts(self.objects[number], (number,))
                 for number in self.changed()
@@ -184,6 +213,8 @@ class Snapshot:
             frozen = (self._addresses[it][0] for it in RUN.frozen.keys() & self._addresses.keys())
             return changes, describer.describe(value, _RESULT), error, frozenset(frozen)
 
+        instances = (each for each in self.objects if type(each).__dictoffset__)
+        owners = {id(object.__getattribute__(each, "__dict__")): each for each in instances}
         outer = RUN.unrestorable
         RUN.unrestorable = outer | self._iterators
         try:
@@ -194,7 +225,7 @@ class Snapshot:
     def install(self, changes: dict[int, Description], value: Description) -> Any:
         """Give some objects a new content, and return a value that may refer to them."""
         known = {(number,): each for number, each in enumerate(self.objects)}
-        builder = Builder(self._functions | known)
+        builder = Builder(self._pinned | known)
         for number in sorted(changes):
             builder.refill(self.objects[number], changes[number], (number,))
         return builder.build(value, _RESULT)
@@ -209,7 +240,7 @@ class Snapshot:
         if isinstance(outcome.error, Interruption):
             RUN.interrupt(outcome.error)
         if outcome.error:
-            raise outcome.error
+            raise accepted(value) if isinstance(outcome.value, Reference) else outcome.error
         return value
 
     def merged(self, outcomes: Iterable[Outcome]) -> list[Outcome]:
@@ -262,22 +293,31 @@ Signal.BREAK = Signal()
 Signal.DONE = Signal()
 
 
+@once_per_class
 def _is_leaf(kind: type) -> bool:
     return kind in (Sym, Rows) or (issubclass(kind, StandIn) and not issubclass(kind, Store))
 
 
-def _are_one(first: object, second: object) -> bool:
-    return is_(first, second) or (type(first) is type(second) is Rows and first == second)
+def _are_the_same(new: Sequence[object], old: Sequence[object]) -> bool:
+    return all(map(is_, new, old, strict=True)) or all(
+        one is other or (type(one) is type(other) is Rows and one == other)
+        for one, other in zip(new, old, strict=True)
+    )
 
 
 def _require_no_objects(error: BaseException) -> None:
     """Refuse an exception that holds a mutable object, which would not be that of a later path."""
-    from_code = [value for name, value in vars(error).items() if name.isidentifier()]
-    if Snapshot(error.args, *from_code).objects and RUN.handlers:
+    if not Snapshot(*parts_of_error(error)).is_empty:
         RUN.refuse(
             f"a {type(error).__name__} that carries a mutable object out of a loop",
             "Put only numbers and strings into the exception.",
         )
+
+
+def _require_no_identities(*members: object) -> None:
+    """Refuse the members of a set, if each path would number them in another order."""
+    if not Snapshot(*members).is_empty:
+        RUN.refuse("a set of objects that is used in a loop", "Keep them in a list or a dict.")
 
 
 def _outcome(path: Path) -> Outcome:

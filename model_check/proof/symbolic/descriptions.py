@@ -28,12 +28,14 @@ class Constant:
     """A known value that never changes, or an object that is the same one on every path."""
 
     value: Any
+    _key: Hashable = field(init=False, repr=False)
 
-    @property
-    def _key(self) -> object:
-        if type(self.value) is float:  # 0.0 equals -0.0, and NaN does not equal itself
-            return float, self.value.hex()
-        return (type(self.value), self.value) if type(self.value) in ATOMS else id(self.value)
+    def __post_init__(self) -> None:
+        value, kind = self.value, type(self.value)
+        key: object = id(value)
+        if kind in ATOMS and value == value:
+            key = kind, repr(value) if kind in (float, range) else value  # 0.0 equals -0.0
+        object.__setattr__(self, "_key", key)
 
     def __eq__(self, other: object) -> bool:
         return type(other) is Constant and self._key == other._key
@@ -119,6 +121,12 @@ class Compound:
     parts: tuple[Description, ...]
     is_frozen: bool = False
     """Whether a list of unknown length holds it too, so that it must not change."""
+    _hash: int | None = field(default=None, init=False, repr=False, compare=False)
+
+    def __hash__(self) -> int:
+        if (own := self._hash) is None:
+            object.__setattr__(self, "_hash", own := hash((self.kind, self.keys, self.parts)))
+        return own
 
 
 @dataclass(frozen=True, slots=True)
@@ -259,6 +267,14 @@ def within_description(value: Description) -> Iterator[Description]:
     if isinstance(value, Compound | Subset | Rows):
         for part in value.forms if isinstance(value, Rows) else value.parts:
             yield from within_description(part)
+
+
+def part_at(value: Description, address: Address) -> Description:
+    """The part of a description that lies at an address."""
+    for place in address:
+        assert isinstance(value, Compound | Subset)
+        value = value.parts[place]
+    return value
 
 
 def kind_of(value: Description) -> type | None:

@@ -17,6 +17,7 @@ from model_check.proof.interpreter.terms import Sym, SymFunction, conjunction, l
 from model_check.proof.symbolic.formulas import unknown
 
 REMEDY = "Give it a limit, as in `min(2 * delay, 1000)`."
+WITHOUT_FACTOR = "Store it without the large factor or constant."
 DRAWN = " drawn"
 """The end of the name of a random integer."""
 SMALL_LENGTHS = "No number that a length or a position is computed from reaches 2**53."
@@ -69,6 +70,11 @@ def is_scaled_up(term: Sym) -> bool:
     own = weights(term)
     factor = sum(weight for name, weight in own.items() if name)
     return factor * _LENGTH > sys.maxsize or own.get(None, 0) > _LARGEST_STEP
+
+
+def is_huge(term: Sym) -> bool:
+    """Whether a term has a factor or a constant by which it may soon exceed any count."""
+    return any(weight > (_LARGEST_STEP if it else _COUNT) for it, weight in weights(term).items())
 
 
 def doubling(

@@ -9,8 +9,8 @@ import re
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from enum import Enum
-from functools import partial, reduce
-from types import CellType, FunctionType, ModuleType
+from functools import lru_cache, partial, reduce
+from types import FunctionType, ModuleType
 from typing import Any
 
 from model_check.proof.interpreter.terms import ONE, Sym
@@ -34,12 +34,18 @@ from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.formulas import at
 from model_check.proof.symbolic.merging import concatenated
 from model_check.proof.symbolic.objects import (
+    Attribute,
+    ExactKeys,
     assembled,
     blank,
     contents,
     fill,
     has_identity,
+    is_callable_kind,
     is_value_kind,
+    objects_being_made,
+    once_per_class,
+    parts_of_error,
 )
 from model_check.proof.symbolic.opaques import domain_of
 from model_check.proof.symbolic.scalars import choice, decided, number
@@ -54,6 +60,10 @@ from model_check.proof.symbolic.stand_ins import (
 
 _UNCHANGING = (Enum, type, ModuleType, logging.Logger, re.Pattern)
 _DEEPEST = 60
+_COMMON = frozenset({type(None), bool, int, str})
+_PLAIN_KEYS = frozenset({int, str, Attribute})
+_common_constant = lru_cache(maxsize=1 << 12, typed=True)(Constant)
+"""Equal constants that are one object are compared faster."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -79,19 +89,29 @@ class Encoding:
 class Describer:
     """Describes values that may share objects."""
 
-    def __init__(self, known: dict[int, Address] | None = None, *, is_copy: bool = False) -> None:
-        """``known`` has the addresses of objects by their ids. The description of a copy has no
-        references, and shares nothing."""
+    def __init__(
+        self,
+        known: dict[int, Address] | None = None,
+        owners: dict[int, object] | None = None,
+        *,
+        is_copy: bool = False,
+    ) -> None:
+        """``known`` has the addresses of objects by their ids, and ``owners`` has such objects by
+        the id of their ``__dict__``. The description of a copy has no references."""
         self._known = dict(known or {})
         self._is_copy = is_copy
-        self._owners: dict[int, object] = {}
+        self._owners = dict(owners or {})
         self.mutable: list[Any] = []
         """The mutable objects that it has met."""
+        self.unchanging: list[Any] = []
+        """The value objects."""
 
     def describe(self, thing: Any, address: Address = ()) -> Description:
         """The description of a value that lies at an address."""
         kind = type(thing)
-        if kind in ATOMS or issubclass(kind, _UNCHANGING) or _is_plain_error(thing):
+        if kind in _COMMON:
+            return _common_constant(thing)
+        if _has_only_constants(kind) and id(thing) not in self._known:  # as a NaN may be
             return Constant(thing)
         if kind is Rows:
             return thing  # type: ignore[no-any-return]
@@ -99,7 +119,10 @@ class Describer:
             return thing.description()  # type: ignore[no-any-return]
         if id(thing) in self._known:
             return Reference(self._known[id(thing)])
+        if issubclass(kind, BaseException) and _is_plain_error(thing):
+            return Constant(thing)
         if issubclass(kind, SubsetStore) and thing.real is not None:
+            self.mutable.append(thing)  # a change may go through either
             return self.describe(thing.real, address)
         if id(thing) in RUN.shared and not self._is_looked_into(thing):
             return Constant(thing)
@@ -114,12 +137,13 @@ class Describer:
         """The description of an object by its parts, even if it is known."""
         if len(address) > _DEEPEST:
             RUN.refuse("objects that are nested without end", "Keep the log in a flat list.")
-        if isinstance(thing, SubsetStore):
+        if issubclass(type(thing), SubsetStore):
             return self._of_subset(thing, address)
-        if isinstance(thing, UnknownStore):
+        if issubclass(type(thing), UnknownStore):
             self._met(thing, UnknownStore, address)
             is_frozen = id(thing) in RUN.frozen and not self._is_copy
-            return replace(thing.state.opaque, is_frozen=is_frozen)
+            state: Unknown = thing.state
+            return replace(state.opaque, is_frozen=is_frozen)
         found = contents(thing)
         if found is None:
             RUN.refuse(
@@ -128,19 +152,24 @@ class Describer:
                 "adapter replace files, sockets and threads by plain objects.",
             )
         self._met(thing, found.kind, address)
-        keys = tuple(map(_as_key, found.keys))
+        keys = found.keys
         if found.kind in (set, frozenset):
-            keys = tuple(sorted(keys, key=repr))
+            keys = tuple(sorted(map(_as_key, keys), key=repr))
+        if not _PLAIN_KEYS.issuperset(map(type, keys)):
+            keys = ExactKeys(map(_as_key, keys))
         is_frozen = id(thing) in RUN.frozen and not self._is_copy
         parts = self._of_all(found.values, address)
-        if has_identity(found.kind) and not self._is_copy:  # only its parts can be built before it
-            self._known.setdefault(id(thing), address)
+        is_noted = has_identity(found.kind) and not self._is_copy  # its parts are built before it
+        if is_noted and self._known.setdefault(id(thing), address) != address:
+            RUN.refuse("a function that is kept, and that refers to itself", "Use a method.")
         return Compound(found.kind, keys, parts, is_frozen)
 
     def _met(self, thing: object, kind: Any, address: Address) -> None:
         if not self._is_copy:
             self._require_own_attributes(thing)
-        if not is_value_kind(kind):
+        if is_value_kind(kind):
+            self.unchanging.append(thing)
+        else:
             self.mutable.append(thing)
             if not self._is_copy:
                 self._known.setdefault(id(thing), address)
@@ -165,18 +194,19 @@ class Describer:
         return Subset(thing.kind, (*thing.has,), (*thing.has.values(),), parts, thing.is_sorted)
 
 
-def _is_plain_error(thing: object) -> bool:
-    """Whether a value is an exception that holds nothing that varies, but for its text."""
-    if not issubclass(type(thing), BaseException):
-        return False
-    assert isinstance(thing, BaseException)
-    named = [value for name, value in vars(thing).items() if name.isidentifier()]
-    return all(type(each) is Unknown or is_constant(each) for each in (*thing.args, *named))
+@once_per_class
+def _has_only_constants(kind: type) -> bool:
+    return kind in ATOMS or issubclass(kind, _UNCHANGING)
+
+
+def _is_plain_error(error: BaseException) -> bool:
+    """Whether an exception holds nothing that varies, but for its text."""
+    return all(type(each) is Unknown or is_constant(each) for each in parts_of_error(error))
 
 
 def _as_key(key: Any) -> Any:
     """A key of a dict or a member of a set, as a constant."""
-    if type(key) is str or type(key) is int or id(key) in RUN.shared:
+    if type(key) in _PLAIN_KEYS or id(key) in RUN.shared:
         return key
     key = decided(key)
     if not is_constant(key):
@@ -293,20 +323,21 @@ def as_row(element: object) -> Rows:
     describer = Describer(is_copy=True)
     form = describer.describe(element)
     RUN.frozen.update((id(each), each) for each in describer.mutable)
-    if CellType in map(type, describer.mutable):  # its function assigns it without any check
-        RUN.refuse("a closure in a list of unknown length", "Keep plain data in that list.")
-    if _has_rows(form):
+    if describer.unchanging and not objects_being_made().isdisjoint(map(id, describer.unchanging)):
+        RUN.refuse("a frozen object that its constructor puts into a list", "Add it afterwards.")
+    if not fits_in_rows(form):
         RUN.refuse(
-            "a list of unknown length within the elements of another",
+            "a list of unknown length, or a function, within the elements of another list",
             "Keep only numbers and strings in an entry, and send one batch to a server in a step.",
         )
     return Rows(ONE, (form,))
 
 
-def _has_rows(value: Description) -> bool:
-    return isinstance(value, Rows | Subset) or (
-        isinstance(value, Compound) and any(map(_has_rows, value.parts))
-    )
+def fits_in_rows(value: Description) -> bool:
+    """Whether a value can be a form of `Rows`, whose elements are built anew on each read."""
+    if isinstance(value, Compound):
+        return not is_callable_kind(value.kind) and all(map(fits_in_rows, value.parts))
+    return not isinstance(value, Rows | Subset | Reference)
 
 
 def as_rows(items: Iterable[Any]) -> Rows:

@@ -66,7 +66,7 @@ def _is_unknown(first: Any, second: Any) -> bool:
     own, other = narrowed(own), narrowed(other)
     if Unknown not in (type(own), type(other)):
         return identical(own, other)
-    if own is other or (own.__class__ is other.__class__ and own == other):
+    if own is other or (own.__class__ is other.__class__ and (values.may_be_nan or own == other)):
         _refuse_identity()
     return False
 

@@ -23,6 +23,7 @@ from model_check.proof.symbolic.formulas import within
 from model_check.proof.symbolic.heap import element_of
 from model_check.proof.symbolic.lists import SymbolicList
 from model_check.proof.symbolic.loops import run_loop
+from model_check.proof.symbolic.objects import refills_behind
 from model_check.proof.symbolic.orders import (
     container_of,
     each_in_any_order,
@@ -226,6 +227,15 @@ def require_restorable(iterator: object) -> None:
             RUN.refuse("an iterator that is advanced within a loop", "Use a list and an index.")
         for advanced in _ADVANCED:
             advanced.append(iterator)
+        _require_its_place(iterator)
+
+
+def _require_its_place(iterator: object) -> None:
+    """Refuse an iterator whose container was filled anew, as to undo the change of another path."""
+    if type(iterator).__module__ in ("builtins", "collections"):
+        refills = refills_behind(iterator)
+        if RUN.answers.setdefault(("refills", iterator), refills) != refills:
+            RUN.refuse("a change of a container within a loop over it", "Loop over a copy.")
 
 
 def opened(iterable: Any) -> Any:
@@ -316,6 +326,7 @@ def _each_known(iterator: Iterator[Any], body: Body) -> Any:
     while (element := real_call(next, iterator, Signal.DONE)) is not Signal.DONE:
         if (signal := loop.iterate(element)) is not None:
             return signal
+        _require_its_place(iterator)
         # Python notices another size. Otherwise, it goes on by the history of the hash table.
         if keys and len(now := _keys_of(container)) == len(keys) and now != keys:
             RUN.refuse("a change of a dict's keys within a loop over it", "Loop over a copy.")

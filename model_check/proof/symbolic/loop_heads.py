@@ -33,11 +33,13 @@ from model_check.proof.symbolic.descriptions import (
     Subset,
     as_one_of,
     integer_of,
+    part_at,
     with_terms,
     within_description,
 )
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.formulas import POSITION
+from model_check.proof.symbolic.heap import fits_in_rows
 from model_check.proof.symbolic.merging import concatenated, merged, merged_rows
 from model_check.proof.symbolic.sameness import are_same
 
@@ -124,10 +126,7 @@ def appended(change: Change) -> Rows | None:
 def _is_row(part: Description) -> bool:
     if isinstance(part, Compound) and part.kind is AnyOrder:
         return False
-    inner = within_description(part)
-    return isinstance(part, Rows) or not any(
-        isinstance(it, Reference | Rows | Subset) for it in inner
-    )
+    return isinstance(part, Rows) or fits_in_rows(part)
 
 
 def _thawed(value: Description) -> Description:
@@ -225,7 +224,7 @@ class Head:
         if not (isinstance(old, Compound) and isinstance(new, Compound)):
             found[address] = change
             return not isinstance(old, Subset) and merged(self.count > 0, old, new) is not None
-        if (old.kind, old.keys) != (new.kind, new.keys):
+        if (old.kind, old.keys, old.is_frozen) != (new.kind, new.keys, new.is_frozen):
             return False
         has_rows = any(isinstance(it, Rows) for it in (*old.parts, *new.parts))
         if _is_list(old) and (has_rows or len(old.parts) != len(new.parts)):
@@ -272,20 +271,13 @@ class Head:
             known = variables.get(address)
             change = changes.get(address)
             if change is None:  # an earlier iteration has just made it a variable
-                value = self._first_at(address)
+                value = part_at(self._first_of(address[0]), address[1:])
                 change = Change(value, value)
             fit: Callable[..., Variable | None] = self._list if _is_list(change.old) else self._leaf
             if (variable := fit(known, change, outcome, is_first)) is None:
                 return None
             fitted[address] = variable
         return fitted
-
-    def _first_at(self, address: Address) -> Description:
-        value = self._first_of(address[0])
-        for place in address[1:]:
-            assert isinstance(value, Compound)
-            value = value.parts[place]
-        return value
 
     def _leaf(
         self, known: Variable | None, change: Change, outcome: Outcome, is_first: bool

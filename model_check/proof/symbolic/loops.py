@@ -40,7 +40,7 @@ from model_check.proof.symbolic.descriptions import (
 )
 from model_check.proof.symbolic.execution import RUN, Branch
 from model_check.proof.symbolic.formulas import POSITION, Replacer, always, at, unknowns_in, within
-from model_check.proof.symbolic.growth import REMEDY, Update, doubling
+from model_check.proof.symbolic.growth import REMEDY, WITHOUT_FACTOR, Update, doubling, is_scaled_up
 from model_check.proof.symbolic.loop_heads import (
     Change,
     Counter,
@@ -124,6 +124,10 @@ class _Phase:
         """The ways in which the phase ends, and its number of regular iterations."""
         outcomes = self._stable_iterations()
         regular = {id(outcome) for outcome, _ in self._regular}
+        # The head has frozen nothing that an earlier iteration would have.
+        frozen = frozenset[int]().union(*(outcome.frozen for outcome, _ in self._regular))
+        if not all(frozen.isdisjoint(each.changes) for each in outcomes):
+            _refuse_loop()
         endings = self._snapshot.merged(each for each in outcomes if id(each) not in regular)
         return self._completed(endings), self._k if regular else ZERO
 
@@ -262,6 +266,12 @@ class _Phase:
                 yield always(within(POSITION, k).implies(earlier <= step.now))
 
     def _refuse_doubling(self) -> None:
+        """Refuse a free number that may be much larger than a count, as which it is taken."""
+        numbers = (
+            it for each in self._steps if each.is_number for it in (each.first, *each.following)
+        )
+        if any(map(is_scaled_up, numbers)):
+            RUN.refuse("a very large number that a loop of unknown length changes", WITHOUT_FACTOR)
         updates = {
             Update(step.now.data, term): outcome
             for step in self._steps

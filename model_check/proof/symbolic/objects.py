@@ -6,12 +6,13 @@ mutable, and are first made `blank`, so that they can be parts of themselves.
 """
 
 import contextlib
+import gc
 import re
 import sys
 from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from enum import Enum
 from functools import cache, cached_property, partial
 from operator import attrgetter
@@ -19,6 +20,7 @@ from types import (
     BuiltinMethodType,
     CellType,
     CodeType,
+    FrameType,
     FunctionType,
     GenericAlias,
     GetSetDescriptorType,
@@ -26,13 +28,14 @@ from types import (
     MethodDescriptorType,
     MethodType,
     SimpleNamespace,
+    TracebackType,
     WrapperDescriptorType,
 )
 from typing import Any, ClassVar, Generic, NamedTuple, Protocol
 
-from model_check.proof.symbolic.descriptions import AnyOrder, Rows
+from model_check.proof.symbolic.descriptions import AnyOrder, Constant, Rows
 from model_check.proof.symbolic.execution import RUN
-from model_check.proof.symbolic.stand_ins import ListStore, Store
+from model_check.proof.symbolic.stand_ins import ListStore, StandIn, Store
 
 _BUILT_IN_BASES = frozenset(
     {object, Generic, Protocol, tuple, SimpleNamespace, dict, Counter, OrderedDict}
@@ -51,6 +54,10 @@ _METHODS_IN_C = (MethodDescriptorType, WrapperDescriptorType)
 _IMMUTABLE = 1 << 8
 """The flag of a class whose attributes cannot be set."""
 _OWN_PACKAGE = __name__.rpartition(".")[0]
+_MARKS = ("is deliberate", "is accepted", "symbolic traceback")
+"""The keys that the symbolic run adds to the ``__dict__`` of an exception."""
+_REFILLS: Counter[int] = Counter()
+"""By id, how often `fill` has emptied a container."""
 
 
 class Contents(NamedTuple):
@@ -67,12 +74,33 @@ class Attribute(NamedTuple):
     name: str
 
 
+class ExactKeys(tuple[Any, ...]):
+    """Keys that equal only the very same keys, although 1 equals True, or a member of an enum."""
+
+    __slots__ = ()
+    __hash__ = tuple.__hash__
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, tuple) and [*map(_exact, self)] == [*map(_exact, other)]
+
+    def __ne__(self, other: object) -> bool:
+        return not self == other
+
+
+def _exact(key: object) -> Hashable:
+    found = contents(key) if is_value_kind(type(key)) else None
+    if found is None:
+        return Constant(key)
+    keys = map(_exact, found.keys)
+    return found.kind, frozenset(keys), *map(_exact, found.values)
+
+
 @dataclass(frozen=True, slots=True)
 class Closure:
     """The kind of a function that was made while a server ran."""
 
     code: CodeType
-    module: dict[str, Any] = field(compare=False)
+    module: Constant
     """Its globals."""
 
 
@@ -134,6 +162,18 @@ def is_constructor(function: object) -> bool:
     return type(function) is FunctionType and function.__code__.co_name in CONSTRUCTORS
 
 
+def objects_being_made() -> set[int]:
+    """The ids of the objects whose constructors are running. Even a frozen one may yet change."""
+    found = set()
+    frame: FrameType | None = sys._getframe(1)
+    while frame:
+        code = frame.f_code
+        if code.co_name in CONSTRUCTORS and code.co_argcount and code.co_filename in RUN.files:
+            found.add(id(frame.f_locals.get(code.co_varnames[0])))
+        frame = frame.f_back
+    return found
+
+
 def _called_by_python(kind: type) -> Iterator[object]:
     """The functions of a class that Python calls itself, with no rewritten call in between."""
     for name, member in vars(kind).items():
@@ -181,13 +221,25 @@ def is_value_kind(kind: Any) -> bool:
         return True
     options = vars(kind).get("__dataclass_params__")
     members = (each for base in kind.__mro__ for each in vars(base).values())
-    has_cache = any(isinstance(each, cached_property) for each in members)
-    return bool(options and options.frozen and options.eq) and not has_cache
+    has_state = issubclass(kind, dict) or any(isinstance(it, cached_property) for it in members)
+    is_by_identity = any(map(_is_by_identity, (kind.__eq__, kind.__hash__)))
+    return bool(options and options.frozen and options.eq) and not (has_state or is_by_identity)
+
+
+def _is_by_identity(method: object) -> bool:
+    """Whether a method is that of `object`, or the one that `classes` has put in its place."""
+    is_replaced = getattr(method, "__module__", None) == f"{_OWN_PACKAGE}.classes"
+    return is_replaced or type(method) is WrapperDescriptorType
 
 
 def has_identity(kind: Any) -> bool:
     """Whether the objects of a kind never change, and yet ``==`` tells two alike ones apart."""
     return kind is partial or type(kind) is Closure
+
+
+def is_callable_kind(kind: Any) -> bool:
+    """Whether a kind is that of functions or methods, which do not equal their deep copies."""
+    return kind is MethodType or kind is BuiltinMethodType or has_identity(kind)
 
 
 @once_per_class
@@ -202,11 +254,13 @@ def indexed_dict() -> Any:
     return RUN.models and RUN.models.IndexedDict
 
 
-def attributes_of(thing: Any) -> dict[str, Any]:
-    """The attributes that an instance itself has."""
+def _attributes_of(thing: Any) -> dict[str, Any] | None:
+    """The attributes that an instance itself has; None if a slot hides one."""
     kind = type(thing)
     found = dict(object.__getattribute__(thing, "__dict__")) if kind.__dictoffset__ else {}
     for name, slot in _slots(kind).items():
+        if name in found:
+            return None
         with suppress(AttributeError):
             found[name] = slot.__get__(thing)
     return found
@@ -218,7 +272,7 @@ def contents(thing: Any) -> Contents | None:
     if kind is dict:
         return Contents(dict, tuple(thing), tuple(thing.values()))
     if kind in (tuple, list, deque):
-        return Contents(kind, (), tuple(thing)) if kind is not deque or not thing.maxlen else None
+        return Contents(kind, (), tuple(thing)) if getattr(thing, "maxlen", None) is None else None
     if kind in (set, frozenset):
         return Contents(kind, tuple(thing), ())
     if issubclass(kind, ListStore):
@@ -229,15 +283,18 @@ def contents(thing: Any) -> Contents | None:
 
 
 def _of_instance(kind: type, thing: Any) -> Contents | None:
-    attributes = attributes_of(thing)
+    if (attributes := _attributes_of(thing)) is None:
+        return None
     if issubclass(kind, tuple):
         return None if attributes else Contents(kind, (), tuple(tuple.__iter__(thing)))
     if issubclass(kind, dict):
         items = dict(
             OrderedDict.items(thing) if issubclass(kind, OrderedDict) else dict.items(thing)
         )
-        keys = *items, *map(Attribute, attributes)
-        return Contents(kind, keys, (*items.values(), *attributes.values()))
+        names = [*map(Attribute, attributes)]
+        if not items.keys().isdisjoint(names):  # a tuple equals an `Attribute`
+            return None
+        return Contents(kind, (*items, *names), (*items.values(), *attributes.values()))
     return Contents(kind, tuple(attributes), tuple(attributes.values()))
 
 
@@ -250,18 +307,39 @@ def _of_cell(cell: CellType) -> Contents:
 
 def _of_function(function: FunctionType) -> Contents:
     values = function.__defaults__, function.__kwdefaults__, *(function.__closure__ or ())
-    return Contents(Closure(function.__code__, function.__globals__), (), values)
+    return Contents(Closure(function.__code__, Constant(function.__globals__)), (), values)
 
 
 def _of_built_in_method(method: Any) -> Contents | None:
-    is_bound = isinstance(method.__self__, dict | set | list | deque)
-    return Contents(BuiltinMethodType, (method.__name__,), (method.__self__,)) if is_bound else None
+    owner, name = method.__self__, method.__name__
+    if not isinstance(owner, dict | set | list | deque):
+        return None
+    own = getattr(type(owner), name, None)  # `super` may have given another one
+    is_own = type(own) is MethodDescriptorType and own.__get__(owner) == method
+    return Contents(BuiltinMethodType, (name,), (owner,)) if is_own else None
 
 
-def _of_method(method: MethodType) -> Contents:
+def _of_method(method: MethodType) -> Contents | None:
     if issubclass(type(method.__self__), ListStore):  # as a real list has it
         return Contents(BuiltinMethodType, (method.__name__,), (method.__self__,))
+    if is_value_kind(type(method.__self__)):  # ``==`` would show the identity of that object
+        return None
     return Contents(MethodType, (), (method.__func__, method.__self__))
+
+
+def parts_of_error(error: BaseException) -> list[Any]:
+    """All that an exception holds, also through its causes, but for exceptions and tracebacks."""
+    errors, parts = [error], []
+    for each in errors:
+        own, arguments = vars(each), vars(BaseException)["args"].__get__(each)
+        named = (value for name, value in own.items() if name not in _MARKS)
+        others = (it for it in gc.get_referents(each) if it is not own and it is not arguments)
+        for part in (*arguments, *named, *others):
+            if not issubclass(type(part), BaseException | TracebackType):
+                parts.append(part)
+            elif type(part) is not TracebackType and id(part) not in map(id, errors):
+                errors.append(part)
+    return parts
 
 
 _CALLABLES: dict[type, Callable[[Any], Contents | None]] = {
@@ -278,7 +356,7 @@ def assembled(kind: Any, keys: Sequence[Any], values: list[Any]) -> Any:
     if kind is tuple and any(type(each) in (Rows, AnyOrder) for each in values):
         return Store.classes["list"](values, tuple)
     if isinstance(kind, Closure):
-        function = FunctionType(kind.code, kind.module, None, values[0], tuple(values[2:]))
+        function = FunctionType(kind.code, kind.module.value, None, values[0], tuple(values[2:]))
         function.__kwdefaults__ = values[1]
         return function
     if kind in _ASSEMBLERS:
@@ -290,11 +368,17 @@ def assembled(kind: Any, keys: Sequence[Any], values: list[Any]) -> Any:
     return thing
 
 
+def _partial_of(function: Any, arguments: Any, keywords: dict[str, Any]) -> partial[Any]:
+    result: Any = partial(function)
+    result.__setstate__((function, (*arguments,), keywords, None))  # it keeps that very dict
+    return result  # type: ignore[no-any-return]
+
+
 _ASSEMBLERS: dict[type, Any] = {
     frozenset: lambda keys, _: frozenset(keys),
     MethodType: lambda _, values: MethodType(*values),
     BuiltinMethodType: lambda keys, values: getattr(values[0], keys[0]),
-    partial: lambda _, values: partial(values[0], *values[1], **values[2]),
+    partial: lambda _, values: _partial_of(*values),
 }
 
 
@@ -322,31 +406,52 @@ def fill(thing: Any, kind: Any, keys: Sequence[Any], values: Sequence[Any]) -> N
                 "a list of unknown length that a library has made",
                 "Make the list with `[...]` or `list(...)`.",
             )
-        thing.clear()
+        _empty(thing, own)
         (thing.update if own is set else thing.extend)(keys if own is set else values)
     elif own is CellType:
         if values:
             thing.cell_contents = values[0]
         else:
             del thing.cell_contents
-    elif issubclass(own, dict):
-        _fill_dict(thing, dict(zip(keys, values, strict=True)))
     else:
         if own is not kind:
-            object.__setattr__(thing, "__class__", kind)
-        _set_attributes(thing, dict(zip(keys, values, strict=True)))
+            vars(object)["__class__"].__set__(thing, kind)
+        parts = dict(zip(keys, values, strict=True))
+        (_fill_dict if issubclass(own, dict) else _set_attributes)(thing, parts)
+
+
+def _empty(thing: Any, base: Any) -> None:
+    if base.__len__(thing):
+        _REFILLS[id(thing)] += 1
+        base.clear(thing)
+
+
+def refills_behind(iterator: object) -> int:
+    """A number that rises whenever `fill` may have made a real iterator lose its place."""
+    return sum([_REFILLS.get(id(each), 0) for each in gc.get_referents(iterator)])
+
+
+def _is_same_key(old: object, new: object) -> bool:
+    if issubclass(type(old), StandIn):
+        return old is new or old == new
+    return old is new or _exact(old) == _exact(new)
 
 
 def _fill_dict(thing: Any, parts: dict[Any, Any]) -> None:
     base: Any = OrderedDict if isinstance(thing, OrderedDict) else dict
     items = {key: value for key, value in parts.items() if type(key) is not Attribute}
-    # The keys stay in place if they can, since a loop may be iterating over them.
-    if [*base.keys(thing)] != [*items]:
-        base.clear(thing)
-    for key, value in items.items():
-        base.__setitem__(thing, key, value)
+    _set_items(thing, base, items)
     if type(thing) is not dict:
         _set_attributes(thing, {key.name: it for key, it in parts.items() if key not in items})
+
+
+def _set_items(thing: Any, base: Any, items: dict[Any, Any]) -> None:
+    # The keys stay in place if they can, since a loop may be iterating over them.
+    old = base.keys(thing)
+    if len(old) != len(items) or not all(map(_is_same_key, old, items, strict=True)):
+        _empty(thing, base)
+    for key, value in items.items():
+        base.__setitem__(thing, key, value)
 
 
 def _set_attributes(thing: Any, attributes: dict[str, Any]) -> None:
@@ -359,5 +464,8 @@ def _set_attributes(thing: Any, attributes: dict[str, Any]) -> None:
                 slot.__delete__(thing)
     if type(thing).__dictoffset__:
         own = object.__getattribute__(thing, "__dict__")
-        own.clear()
-        own.update({name: value for name, value in attributes.items() if name not in slots})
+        items = {name: it for name, it in attributes.items() if name not in slots}
+        if own:
+            _set_items(own, dict, items)
+        else:
+            own.update(items)

@@ -34,6 +34,7 @@ from model_check.proof.symbolic.domains import (
     is_plain_class,
     magnitude,
 )
+from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.growth import weights
 
 _MOST_COMPARED = 16
@@ -112,10 +113,10 @@ def _of_elements(part: Description) -> Domain:
 
 
 def _made_by(factory: Description) -> type | None:
-    """The class of scalars that is the factory of a `defaultdict`, perhaps within a `partial`."""
+    """The class of scalars that is the factory of a `defaultdict`, within the model's `partial`."""
     match factory:
-        case Compound(parts=(_, Compound(parts=(inner,)), _)) if factory.kind is partial:
-            return _made_by(inner)
+        case Compound(kind, parts=(Constant(outer), Compound(parts=(inner,)), Compound(keys=()))):
+            return _made_by(inner) if kind is partial and outer is RUN.models.called else None
         case Constant(kind) if any(kind is each for each in (int, float, str, bytes, bool)):
             return kind  # type: ignore[no-any-return]
         case _:

@@ -235,6 +235,8 @@ def with_writable_attribute(thing: Any, name: str) -> Any:
     is_foreign = is_imitation(thing) and type(thing) is not Choice and not _is_asked_by(thing)
     if is_foreign or issubclass(type(thing), Store) or name in ("__dict__", "default_factory"):
         RUN.refuse(f"a change of this attribute `{name}`", "Change only objects of your own.")
+    if issubclass(type(thing), tuple) and type(thing).__dictoffset__:
+        require_changeable(thing)
     return writable(thing)
 
 

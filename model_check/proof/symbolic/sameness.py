@@ -7,6 +7,8 @@ the descriptions do tell, both are the same term.
 
 from dataclasses import fields, is_dataclass, replace
 from functools import reduce
+from inspect import getattr_static
+from types import FunctionType, MemberDescriptorType
 
 from model_check.proof.interpreter.terms import (
     FALSE,
@@ -36,6 +38,7 @@ from model_check.proof.symbolic.descriptions import (
 from model_check.proof.symbolic.formulas import POSITION, always, within
 from model_check.proof.symbolic.heap import Encoding
 from model_check.proof.symbolic.merging import concatenated
+from model_check.proof.symbolic.objects import once_per_class
 
 
 def are_same(first: Description, second: Description) -> Sym:
@@ -66,9 +69,8 @@ def _is_compared_plainly(value: Description) -> bool:
         case Compound(kind=type() as kind) if is_dataclass(kind):
             code = getattr(vars(kind).get("__eq__"), "__code__", None)
             is_generated = code and code.co_qualname.startswith("__create_fn__.")
-            return bool(is_generated) and {*value.keys} == {
-                each.name for each in fields(kind) if each.compare
-            }
+            compared = {each.name for each in fields(kind) if each.compare}
+            return bool(is_generated) and {*value.keys} == compared and _shows_its_fields(kind)
         case Compound(kind=type() as kind):
             owner = next(each for each in kind.__mro__ if "__eq__" in vars(each))
             return kind is dict or (owner in (tuple, list) and kind is not AnyOrder)
@@ -76,6 +78,16 @@ def _is_compared_plainly(value: Description) -> bool:
             return all(type(it.value) in (int, str, type(None)) for _, it in one_of.options)
         case _:
             return isinstance(value, Integer | Rows)
+
+
+@once_per_class
+def _shows_its_fields(kind: type) -> bool:
+    """Whether reading a field of a dataclass gives the stored value, and runs no code."""
+    members = (getattr_static(kind, each.name, None) for each in fields(kind))
+    descriptors = {type(each) for each in members if hasattr(type(each), "__get__")}
+    return descriptors <= {MemberDescriptorType} and not any(
+        type(vars(each).get("__getattribute__")) is FunctionType for each in kind.__mro__
+    )
 
 
 def _sameness(first: Description, second: Description, in_doubt: Sym) -> Sym:

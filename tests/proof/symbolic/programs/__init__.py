@@ -13,9 +13,9 @@ fails for each model that none of them uses.
 import sys
 
 FOLLOWED = ("scalars", "lists", "loops", "objects", "texts", "subsets", "orders", "guarded")
-FOLLOWED += ("evaluation_order", "protocols", "mixed_classes")
+FOLLOWED += ("evaluation_order", "protocols", "mixed_classes", "merged")
 REFUSED = ("refused", "hidden_state", "refused_values", "refused_imitations", "refused_syntax")
-REFUSED += ("refused_texts",)
+REFUSED += ("refused_texts", "refused_aliases")
 DRAWN = ("of_sequences", "of_mappings", "of_iterators", "of_functions", "of_objects")
 DRAWN += ("of_environment",)
 DRAWN += ("unknowns", "unknown_containers", "codecs", "wide")

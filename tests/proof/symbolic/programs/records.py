@@ -3,6 +3,7 @@
 from collections.abc import Callable
 from dataclasses import dataclass
 from enum import Enum
+from typing import Any
 
 
 @dataclass(frozen=True)
@@ -32,6 +33,14 @@ class Role(Enum):
 
 
 Log = list[Record]
+
+
+def last_of_merged(a: int, function: Callable[[bool], Any]) -> Any:
+    """The last result of a function in a loop whose iterations fork, and so are merged."""
+    result = None
+    for limit in (0, 1, 2):
+        result = function(True) if a > limit else function(False)
+    return result
 
 
 def attempt(function: Callable[..., object], *arguments: object) -> object:

@@ -50,7 +50,7 @@ def wrapped_method_in_a_log(log: Log) -> object:
 
 
 def bound_method(a: int) -> object:
-    return repr(Lag(a).__call__)
+    return repr(Lag(a).__call__)  # refused
 
 
 def argument_of_a_partial(a: int) -> object:
