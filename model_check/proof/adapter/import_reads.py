@@ -27,6 +27,7 @@ from typing import Any
 
 from model_check.proof.symbolic.environment import Source
 from model_check.proof.symbolic.execution import RUN, Place
+from model_check.proof.symbolic.hooks import loaded
 from raft_ref.entry.definitions import is_library
 
 _DRAWS = ("Random.random", "Random.getrandbits", "urandom", "getrandom")
@@ -210,6 +211,8 @@ def _caller(frame: FrameType | None) -> FrameType | None:
     """The frame of the user's code for which ``frame`` works, if it does."""
     called = ""
     while frame and not frame.f_code.co_filename.startswith(_IMPORTING):
+        if frame.f_code is loaded.__code__:  # the prover's own work, at the end of each module
+            return None
         names = frame.f_globals
         package = str(names.get("__package__") or names.get("__name__")).partition(".")[0]
         file = frame.f_code.co_filename
