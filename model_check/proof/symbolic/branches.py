@@ -15,6 +15,7 @@ from operator import is_
 from typing import Any, ClassVar
 
 from model_check.proof.interpreter.terms import Sym, conjunction
+from model_check.proof.symbolic.assembly import fill
 from model_check.proof.symbolic.descriptions import (
     ATOMS,
     Address,
@@ -38,7 +39,6 @@ from model_check.proof.symbolic.merging import merged
 from model_check.proof.symbolic.objects import (
     Contents,
     contents,
-    fill,
     has_identity,
     is_value_kind,
     objects_being_made,

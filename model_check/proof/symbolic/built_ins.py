@@ -20,6 +20,7 @@ from typing import Any, NoReturn
 
 from model_check.proof.interpreter.terms import term_of
 from model_check.proof.symbolic import copies, encodings, operations
+from model_check.proof.symbolic.assembly import assembled, blank, fill
 from model_check.proof.symbolic.classes import is_rewritten
 from model_check.proof.symbolic.encodings import REPR
 from model_check.proof.symbolic.errors import deliberate, real_call, require_genuine
@@ -35,15 +36,7 @@ from model_check.proof.symbolic.iteration import (
 )
 from model_check.proof.symbolic.keys import MISSING
 from model_check.proof.symbolic.lists import SymbolicList, none_decided, sequence
-from model_check.proof.symbolic.objects import (
-    Model,
-    assembled,
-    blank,
-    contents,
-    fill,
-    indexed_dict,
-    is_value_kind,
-)
+from model_check.proof.symbolic.objects import Model, contents, indexed_dict, is_value_kind
 from model_check.proof.symbolic.operands import with_class
 from model_check.proof.symbolic.operations import (
     has_member,

@@ -11,6 +11,7 @@ from typing import Any
 
 from model_check.proof.interpreter.terms import Sym
 from model_check.proof.symbolic import encodings
+from model_check.proof.symbolic.assembly import assembled, blank, fill
 from model_check.proof.symbolic.counterparts import counterpart_of
 from model_check.proof.symbolic.descriptions import (
     Address,
@@ -30,7 +31,7 @@ from model_check.proof.symbolic.domains import COLLECTIONS
 from model_check.proof.symbolic.example import Example, within_limit
 from model_check.proof.symbolic.heap import Encoding
 from model_check.proof.symbolic.matching import matches
-from model_check.proof.symbolic.objects import assembled, blank, fill, indexed_dict, is_value_kind
+from model_check.proof.symbolic.objects import indexed_dict, is_value_kind
 
 
 class Choices:

@@ -14,6 +14,7 @@ from types import FunctionType, ModuleType
 from typing import Any
 
 from model_check.proof.interpreter.terms import ONE, Sym
+from model_check.proof.symbolic.assembly import assembled, blank, fill
 from model_check.proof.symbolic.descriptions import (
     ATOMS,
     NO_ROWS,
@@ -36,10 +37,7 @@ from model_check.proof.symbolic.merging import concatenated
 from model_check.proof.symbolic.objects import (
     Attribute,
     ExactKeys,
-    assembled,
-    blank,
     contents,
-    fill,
     has_identity,
     is_callable_kind,
     is_value_kind,

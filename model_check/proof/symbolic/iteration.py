@@ -14,6 +14,7 @@ from typing import Any, NoReturn
 
 from model_check.proof.interpreter.terms import ZERO, Sym, term_of
 from model_check.proof.symbolic.arithmetic import greater
+from model_check.proof.symbolic.assembly import refills_behind
 from model_check.proof.symbolic.branches import Signal, Snapshot, reading_only, with_merged_paths
 from model_check.proof.symbolic.descriptions import AnyOrder, Rows
 from model_check.proof.symbolic.encodings import Encoded
@@ -23,7 +24,6 @@ from model_check.proof.symbolic.formulas import within
 from model_check.proof.symbolic.heap import element_of
 from model_check.proof.symbolic.lists import SymbolicList
 from model_check.proof.symbolic.loops import run_loop
-from model_check.proof.symbolic.objects import refills_behind
 from model_check.proof.symbolic.orders import (
     container_of,
     each_in_any_order,

@@ -1,8 +1,8 @@
-"""Takes Python objects apart, and puts them together, without running any of their code.
+"""Takes Python objects apart, without running any of their code.
 
 An object has a *kind*, which is mostly its class, and *values*, each with a key. A *value object*,
 such as a tuple or a frozen dataclass, has no identity that a change could show. All others are
-mutable, and are first made `blank`, so that they can be parts of themselves.
+mutable.
 """
 
 import contextlib
@@ -10,7 +10,7 @@ import gc
 import re
 import sys
 from collections import Counter, OrderedDict, defaultdict, deque
-from collections.abc import Callable, Hashable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass
 from enum import Enum
@@ -33,9 +33,9 @@ from types import (
 )
 from typing import Any, ClassVar, Generic, NamedTuple, Protocol
 
-from model_check.proof.symbolic.descriptions import AnyOrder, Constant, Rows
+from model_check.proof.symbolic.descriptions import Constant
 from model_check.proof.symbolic.execution import RUN
-from model_check.proof.symbolic.stand_ins import ListStore, StandIn, Store
+from model_check.proof.symbolic.stand_ins import ListStore
 
 _BUILT_IN_BASES = frozenset(
     {object, Generic, Protocol, tuple, SimpleNamespace, dict, Counter, OrderedDict}
@@ -56,8 +56,6 @@ _IMMUTABLE = 1 << 8
 _OWN_PACKAGE = __name__.rpartition(".")[0]
 _MARKS = ("is deliberate", "is accepted", "symbolic traceback")
 """The keys that the symbolic run adds to the ``__dict__`` of an exception."""
-_REFILLS: Counter[int] = Counter()
-"""By id, how often `fill` has emptied a container."""
 
 
 class Contents(NamedTuple):
@@ -81,18 +79,19 @@ class ExactKeys(tuple[Any, ...]):
     __hash__ = tuple.__hash__
 
     def __eq__(self, other: object) -> bool:
-        return isinstance(other, tuple) and [*map(_exact, self)] == [*map(_exact, other)]
+        return isinstance(other, tuple) and [*map(exact_key, self)] == [*map(exact_key, other)]
 
     def __ne__(self, other: object) -> bool:
         return not self == other
 
 
-def _exact(key: object) -> Hashable:
+def exact_key(key: object) -> Hashable:
+    """A value that is equal only for keys of the same classes and content."""
     found = contents(key) if is_value_kind(type(key)) else None
     if found is None:
         return Constant(key)
-    keys = map(_exact, found.keys)
-    return found.kind, frozenset(keys), *map(_exact, found.values)
+    keys = map(exact_key, found.keys)
+    return found.kind, frozenset(keys), *map(exact_key, found.values)
 
 
 @dataclass(frozen=True, slots=True)
@@ -243,7 +242,8 @@ def is_callable_kind(kind: Any) -> bool:
 
 
 @once_per_class
-def _slots(kind: type) -> dict[str, MemberDescriptorType]:
+def slots_of(kind: type) -> dict[str, MemberDescriptorType]:
+    """The slots of a class and its bases, by name."""
     bases = [base for base in reversed(kind.__mro__) if base is not SimpleNamespace]
     members = (each for base in bases for each in vars(base).items())
     return {name: it for name, it in members if type(it) is MemberDescriptorType}
@@ -258,7 +258,7 @@ def _attributes_of(thing: Any) -> dict[str, Any] | None:
     """The attributes that an instance itself has; None if a slot hides one."""
     kind = type(thing)
     found = dict(object.__getattribute__(thing, "__dict__")) if kind.__dictoffset__ else {}
-    for name, slot in _slots(kind).items():
+    for name, slot in slots_of(kind).items():
         if name in found:
             return None
         with suppress(AttributeError):
@@ -349,123 +349,3 @@ _CALLABLES: dict[type, Callable[[Any], Contents | None]] = {
     MethodType: _of_method,
     partial: lambda it: Contents(partial, (), (it.func, it.args, it.keywords)),
 }
-
-
-def assembled(kind: Any, keys: Sequence[Any], values: list[Any]) -> Any:
-    """A value object with these parts."""
-    if kind is tuple and any(type(each) in (Rows, AnyOrder) for each in values):
-        return Store.classes["list"](values, tuple)
-    if isinstance(kind, Closure):
-        function = FunctionType(kind.code, kind.module.value, None, values[0], tuple(values[2:]))
-        function.__kwdefaults__ = values[1]
-        return function
-    if kind in _ASSEMBLERS:
-        return _ASSEMBLERS[kind](keys, values)
-    if issubclass(kind, tuple):
-        return tuple.__new__(kind, values)
-    thing = object.__new__(kind)
-    fill(thing, kind, keys, values)
-    return thing
-
-
-def _partial_of(function: Any, arguments: Any, keywords: dict[str, Any]) -> partial[Any]:
-    result: Any = partial(function)
-    result.__setstate__((function, (*arguments,), keywords, None))  # it keeps that very dict
-    return result  # type: ignore[no-any-return]
-
-
-_ASSEMBLERS: dict[type, Any] = {
-    frozenset: lambda keys, _: frozenset(keys),
-    MethodType: lambda _, values: MethodType(*values),
-    BuiltinMethodType: lambda keys, values: getattr(values[0], keys[0]),
-    partial: lambda _, values: _partial_of(*values),
-}
-
-
-def blank(kind: Any, *, is_plain: bool = False) -> Any:
-    """A mutable object without parts. A list is a stand-in, unless it ``is_plain``."""
-    if kind in (list, deque):
-        return kind() if is_plain else Store.classes["list"]([], kind)
-    if kind in (dict, set, CellType):
-        return kind()
-    built_in = (
-        it for it in kind.__mro__ if it in (dict, defaultdict, OrderedDict, SimpleNamespace)
-    )
-    base: Any = next(built_in, object)
-    return base.__new__(kind)
-
-
-def fill(thing: Any, kind: Any, keys: Sequence[Any], values: Sequence[Any]) -> None:
-    """Give a mutable object these parts, in place of those that it has."""
-    own = type(thing)
-    if issubclass(own, ListStore):
-        thing.parts = list(values)
-    elif own in (list, deque, set):
-        if any(type(each) in (Rows, AnyOrder) for each in values):
-            RUN.refuse(
-                "a list of unknown length that a library has made",
-                "Make the list with `[...]` or `list(...)`.",
-            )
-        _empty(thing, own)
-        (thing.update if own is set else thing.extend)(keys if own is set else values)
-    elif own is CellType:
-        if values:
-            thing.cell_contents = values[0]
-        else:
-            del thing.cell_contents
-    else:
-        if own is not kind:
-            vars(object)["__class__"].__set__(thing, kind)
-        parts = dict(zip(keys, values, strict=True))
-        (_fill_dict if issubclass(own, dict) else _set_attributes)(thing, parts)
-
-
-def _empty(thing: Any, base: Any) -> None:
-    if base.__len__(thing):
-        _REFILLS[id(thing)] += 1
-        base.clear(thing)
-
-
-def refills_behind(iterator: object) -> int:
-    """A number that rises whenever `fill` may have made a real iterator lose its place."""
-    return sum([_REFILLS.get(id(each), 0) for each in gc.get_referents(iterator)])
-
-
-def _is_same_key(old: object, new: object) -> bool:
-    if issubclass(type(old), StandIn):
-        return old is new or old == new
-    return old is new or _exact(old) == _exact(new)
-
-
-def _fill_dict(thing: Any, parts: dict[Any, Any]) -> None:
-    base: Any = OrderedDict if isinstance(thing, OrderedDict) else dict
-    items = {key: value for key, value in parts.items() if type(key) is not Attribute}
-    _set_items(thing, base, items)
-    if type(thing) is not dict:
-        _set_attributes(thing, {key.name: it for key, it in parts.items() if key not in items})
-
-
-def _set_items(thing: Any, base: Any, items: dict[Any, Any]) -> None:
-    # The keys stay in place if they can, since a loop may be iterating over them.
-    old = base.keys(thing)
-    if len(old) != len(items) or not all(map(_is_same_key, old, items, strict=True)):
-        _empty(thing, base)
-    for key, value in items.items():
-        base.__setitem__(thing, key, value)
-
-
-def _set_attributes(thing: Any, attributes: dict[str, Any]) -> None:
-    slots = _slots(type(thing))
-    for name, slot in slots.items():
-        if name in attributes:
-            slot.__set__(thing, attributes[name])
-        else:
-            with suppress(AttributeError):
-                slot.__delete__(thing)
-    if type(thing).__dictoffset__:
-        own = object.__getattribute__(thing, "__dict__")
-        items = {name: it for name, it in attributes.items() if name not in slots}
-        if own:
-            _set_items(own, dict, items)
-        else:
-            own.update(items)
