@@ -17,10 +17,9 @@ without being followed is refused.
   `unknown_calls`, on top of `operands`, `lengths` and `formats`. `showing` runs the user's
   methods, such as ``__repr__``, for a text that is not followed.
 - `orders` and `unordered_lists` keep the order of a set unknown.
-- `heap` turns live `objects` into immutable `descriptions`, and back by `assembly`.
-  `sameness` compares those,
-  `merging` joins them, and `opaques` drops their content. `branches` uses them to merge paths, and
-  `loops` with `loop_heads` to summarise a loop of unknown length.
+- `heap` turns live `objects` into immutable `descriptions`, and back by `assembly`. `sameness`
+  compares those, `merging` joins them, and `opaques` drops their content. `branches` uses them to
+  merge paths, and `loops` with `loop_heads` to summarise a loop of unknown length.
 - `calls` decides what a call runs, with `enums` and `refused_calls`. `classes` redirects the calls
   that Python makes itself.
 - `library` lists the models of Python's library. They are in `built_ins`, `operations`, `texts`,

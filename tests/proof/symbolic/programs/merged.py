@@ -95,18 +95,11 @@ def subclasses_of_dict(a: int) -> object:
     return len(frozen), isinstance(changing, ThirdTable)
 
 
-class Stale(Exception):
-    __slots__ = ("counts",)
-
-    def __init__(self) -> None:
-        self.counts = [0]
-
-
-def slot_of_an_exception(a: int) -> object:
-    error = Stale()
+def part_of_an_exception(a: int) -> object:
+    error: Any = AttributeError(obj=[0])
     for _ in range(a):
-        error.counts[0] += 1
-    return error.counts[0]
+        error.obj[0] += 1
+    return error.obj[0]
 
 
 def identity_of_an_exception(a: int, flag: bool) -> object:

@@ -55,8 +55,8 @@ def dict_whose_iterator_loses_its_place(a: int) -> None:
 
 def attributes_that_an_iteration_keeps(a: int) -> object:
     draft, kept = Draft(0, "x"), None
-    for _ in range(a):
-        kept = vars(draft)  # refused
+    for _ in range(a):  # refused
+        kept = vars(draft)
     return kept is None
 
 
