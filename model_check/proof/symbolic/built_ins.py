@@ -161,7 +161,7 @@ def _get_attribute(thing: Any, name: Any, default: Any = _NO_DEFAULT, /) -> Any:
     name = decided(name)
     if name == "__class__" and is_imitation(thing):
         return _type(thing)
-    if name == "__dict__":
+    if name == "__dict__" and type(thing).__dictoffset__:
         return operations.attributes(thing)
     if default is _NO_DEFAULT:
         return operations.attribute(thing, name)

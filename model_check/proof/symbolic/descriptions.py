@@ -5,6 +5,7 @@ between, descriptions can be compared, merged and generalised without running an
 code.
 """
 
+import math
 from collections.abc import Callable, Hashable, Iterable, Iterator
 from dataclasses import dataclass, field, replace
 from enum import Enum
@@ -211,7 +212,8 @@ def _digest(text: str) -> int:
 
 def is_option(value: object) -> bool:
     """Whether a constant may be one of the options of a `OneOf`."""
-    return type(value) in ATOMS or isinstance(value, Enum | type)
+    is_nan = type(value) is float and math.isnan(value)  # containers compare it by its identity
+    return (type(value) in ATOMS and not is_nan) or isinstance(value, Enum | type)
 
 
 @cache

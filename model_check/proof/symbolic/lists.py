@@ -69,7 +69,8 @@ class SymbolicList(ListStore, made_as="list"):
     @property
     def length(self) -> Sym:
         """The term of its length."""
-        return weighted_sum(0, ((_length(each), 1) for each in self.items))
+        rows = [(each.length, 1) for each in self.items if type(each) is Rows]
+        return weighted_sum(len(self.items) - len(rows), rows) if rows else term_of(len(self.items))
 
     # --- reading ---------------------------------------------------------------------------------
 
@@ -269,7 +270,7 @@ class SymbolicList(ListStore, made_as="list"):
 
     def append(self, value: object, /) -> None:
         """Add an element at the end."""
-        self._become([*self.items, value])
+        RUN.require_writable(self).items = [*self.items, value]
 
     def appendleft(self, value: object, /) -> None:
         """Add an element at the beginning."""

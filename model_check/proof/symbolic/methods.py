@@ -25,7 +25,7 @@ from model_check.proof.symbolic.keys import MISSING, is_known_key, key_among
 from model_check.proof.symbolic.operations import require_changeable, wrapped
 from model_check.proof.symbolic.orders import require_order
 from model_check.proof.symbolic.scalars import Choice
-from model_check.proof.symbolic.stand_ins import MUTATING_METHODS
+from model_check.proof.symbolic.stand_ins import MUTATING_METHODS, ListStore
 from model_check.proof.symbolic.subsets import real
 
 _OF_SETS = """copy difference intersection isdisjoint issubset issuperset symmetric_difference
@@ -96,9 +96,11 @@ def on_container(function: Any, owner: Any, /, *arguments: Any, **keywords: Any)
         return RUN.models.sort(owner, **keywords)
     if model := _lazy_model(name, owner, given) if not keywords else None:
         return model(owner, *given)
+    if name in _TAKING_ITERABLES and isinstance(owner, OrderedDict):  # it would call ``items``
+        given = [iter(each) if isinstance(each, ListStore) else each for each in given]
     is_lookup = name in ("get", "pop", "discard") and isinstance(owner, dict | set)
     if is_lookup and given and not is_known_key(given[0]):
-        given[0] = key_among(dict.keys(owner) if isinstance(owner, dict) else owner, given[0])
+        given[0] = key_among(owner, given[0])
         if given[0] is MISSING and name == "pop" and len(given) == 1:
             raise deliberate(KeyError(arguments[0]))
     result = real_call(function, owner, *given, **keywords)

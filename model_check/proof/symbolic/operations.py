@@ -8,7 +8,7 @@ import dis
 import operator
 import os
 import sys
-from collections import OrderedDict, defaultdict, deque
+from collections import Counter, OrderedDict, defaultdict, deque
 from functools import cache, partial
 from traceback import walk_stack
 from types import CodeType, FunctionType, GeneratorType, MappingProxyType, MethodType
@@ -246,7 +246,8 @@ def in_place(name: str, target: Any, value: Any) -> Any:
         RUN.require_writable(target)
         value = real(value)
         require_restorable(value)
-        if type(value) in (Choice, Unknown, UnknownContainer):
+        looks_for_items = isinstance(target, Counter | OrderedDict) and is_stand_in(value)
+        if looks_for_items or type(value) in (Choice, Unknown, UnknownContainer):
             value.refuse()
         keeps_marks = isinstance(value, dict) and name == "ior"
         if not (isinstance(target, set) or keeps_marks) or isinstance(target, OrderedDict):
@@ -294,7 +295,8 @@ def attributes(thing: Any) -> Any:
     if is_stand_in(thing):
         thing.refuse()
     kind = type(thing)
-    if id(thing) not in RUN.shared and (is_imitation(thing) or not is_transparent(kind)):
+    is_hidden = id(thing) not in RUN.shared and (is_imitation(thing) or not is_transparent(kind))
+    if is_hidden or not kind.__dictoffset__:
         RUN.refuse(f"the `__dict__` of a {kind.__qualname__}", "Use an object of your own.")
     found = real_call(vars, thing)
     if id(thing) in RUN.shared:

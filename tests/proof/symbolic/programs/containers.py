@@ -2,6 +2,7 @@
 
 import copy
 import logging
+import math
 from collections import OrderedDict, defaultdict, deque
 from collections.abc import Iterator, Mapping
 from itertools import pairwise
@@ -84,6 +85,23 @@ def attributes_of_the_metaclass(a: int, log: Log, votes: set[int]) -> object:
 
 def attributes_of_a_model() -> object:
     return hasattr(logging.LoggerAdapter(logging.root), "logger")
+
+
+def variables_of_a_constant(vote: int | None) -> object:
+    return hasattr(vote, "__dict__"), getattr(1, "__dict__", None)
+
+
+def ordered_dict_updated_by_a_list(a: int) -> object:
+    table: OrderedDict[int, int] = OrderedDict()
+    table.update([(1, a)])
+    return table
+
+
+def nan_that_a_loop_may_choose(a: int) -> object:
+    latest = 0.0
+    for limit in (1, 2, 3):
+        latest = math.nan if a > limit else latest
+    return [latest].count(math.nan)
 
 
 def iterator_that_goes_on_after_its_end(a: int) -> object:
