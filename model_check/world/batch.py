@@ -6,7 +6,7 @@ the user's change. Afterwards, `new_groups` has the findings to report.
 
 A run in which the cluster stalls takes many times as long as a usual one. So if a check has failed
 already and is slow, its remaining runs are *hasty*: they are cut if the cluster does not recover
-soon.
+soon. So are those of a check that cannot pass, since several runs have ended at a limit.
 
 The *world* is the simulator for a user's own Raft. Similar findings form a *group*. A finding's
 *signature* is its identity across runs, and the *baseline* lists those that the user accepts. A
@@ -40,11 +40,14 @@ from model_check.world.pools import run_pool
 from model_check.world.runner.activity import forget_runs
 from model_check.world.runner.series import RunProgress
 from model_check.world.runs import HarnessRun
+from model_check.world.scenes import HASTY
 from model_check.world.sources import RunFinding
 from model_check.world.tally import FindingTally, SimilarViolations, consequence_of
 
 _SHARE_TO_EXPLAIN = 0.45
 """The share of the budget that a failed search of the world leaves to shorten and to locate."""
+_MOST_UNFINISHED = 3
+"""The number of runs that end at a limit, after which a slow search goes on with hasty runs."""
 
 
 class Batch:
@@ -69,6 +72,8 @@ class Batch:
         self.comparison: FrequencyComparison | None = None
         self.limits: dict[str, tuple[AvailabilityLimit, HarnessRun]] = {}
         self._unjudged: list[str] = []
+        self.unfinished: list[HarnessRun] = []
+        """The runs without a finding that have ended at a limit, but for hasty ones."""
         self._long_value_doubt: str | None = None
         self._shown: set[Signature] = set()
         self._excess_before_haste = 0
@@ -162,6 +167,8 @@ class Batch:
         self.scope.add(world)
         if run.inconclusive_reason:
             self._unjudged.append(f"with seed {run.seed}, {run.inconclusive_reason}")
+            if world and world.is_at_limit and not (run.findings or run.seed & HASTY):
+                self.unfinished.append(run)
         elif not run.findings:
             self.passed = max(self.passed or run, run, key=lambda it: it.reached.get("restarts", 0))
         run = _add_run(run, search, self.tally, self.comparison)
@@ -176,7 +183,8 @@ class Batch:
 
     def _may_stop_after(self, run: HarnessRun) -> bool:
         """Return whether to make no further run. A slow search that has failed first goes on with
-        hasty runs, and stops if those are slow too."""
+        hasty runs, and stops if those are slow too. Otherwise no run that ends at a limit stops it,
+        since the next may show a bug."""
         search = self._search
         comparison = self.comparison
         excess = self.scope.excess_cost
@@ -186,6 +194,8 @@ class Batch:
             self._excess_before_haste = excess
             is_slow = False
         must_stop = is_slow and bool(run.inconclusive_reason)
+        if must_stop and run.world and run.world.is_at_limit:
+            must_stop = not comparison and self._has_failed()
         fails = self._has_own(run.findings) and consequence_of(run.findings, search.fail_on).fails
         if must_stop or (fails and (search.stop_at_first or is_slow)):
             found = (group.finding for group in self.tally.groups())
@@ -198,13 +208,20 @@ class Batch:
         return not all(dependency_bug_of(it.signature, program) for it in findings)
 
     def _would_haste_help(self) -> bool:
-        """Return whether the search has failed, so that it needs no verdict on further stalls. An
+        """Return whether the search cannot pass, so that it needs no verdict on further stalls. An
         endless loop takes as long in a hasty run, and a base must get the same runs."""
         if self._excess_before_haste or self.comparison:
             return False
-        found = [it.finding for it in self.tally.groups() if self._has_own([it.finding])]
-        has_failed = bool(found) and consequence_of(found, self._search.fail_on).fails
-        return has_failed and not any(it.signature.key in LIMITS for it in found)
+        if not self._has_failed():
+            return len(self.unfinished) >= _MOST_UNFINISHED
+        return not any(it.signature.key in LIMITS for it in self._own_findings())
+
+    def _own_findings(self) -> list[RunFinding]:
+        return [it.finding for it in self.tally.groups() if self._has_own([it.finding])]
+
+    def _has_failed(self) -> bool:
+        found = self._own_findings()
+        return bool(found) and consequence_of(found, self._search.fail_on).fails
 
     def _must_explain(self) -> bool:
         """Return whether the search has failed, and the rest of the budget is for its examples."""
@@ -215,7 +232,7 @@ class Batch:
             return False
         if (left or 0) > _SHARE_TO_EXPLAIN * seconds:
             return False
-        found = [it.finding for it in self.tally.groups() if self._has_own([it.finding])]
+        found = self._own_findings()
         if comparison := self.comparison:
             comparison.has_new_kind()
             found = [it for it in found if comparison.why_new(it.signature)]

@@ -57,7 +57,9 @@ def control_results(
     if not shows_terms and (harness.is_program or "state" not in scope.has):
         runs = {"amnesia": [Control.LOST_ENTRY], "second-vote": [Control.FORGOTTEN_VOTE]}
         signs_of = _SIGNS | {Control.FORGOTTEN_VOTE: _SIGNS[Control.LOST_ENTRY]}
+    advice = _REMEDIES
     if "read" in scope.has:
+        advice = _REMEDIES | {Control.LOST_ENTRY: _REMEDIES[Control.STALE_READ]}
         runs["old-answer"] = [Control.STALE_READ]
     results = list[ControlResult]()
     for name, controls in runs.items():
@@ -68,7 +70,7 @@ def control_results(
                 missing -= {control for control in controls if signs & signs_of[control]}
             if not missing:
                 break
-        remedies = {it: harness.worded(_REMEDIES[it]) for it in controls}
+        remedies = {it: harness.worded(advice[it]) for it in controls}
         results += results_of(remedies, {*controls} - missing)
     return results
 

@@ -65,6 +65,9 @@ class Harness:
     """Whether the adapter also reports the repeated commands that its state machine skips."""
     takes_any_work: bool = False
     """Whether only packets limit the work of a run, as when a stall is repeated."""
+    outlives_threads: bool = False
+    """Whether a run goes on after a program's thread has died, as when it repeats another
+    finding."""
     date: datetime = field(default_factory=coming_date)
     """The servers' date at the start of each run."""
     disk_model: Literal[1, 2, 3] = 3

@@ -99,6 +99,7 @@ _GO_ADVICE = {
     "report-state": "give a State with {0}",
     "show-writes": "give Read or Applied",
     # For a check that cannot pass.
+    "check-timeout": "check Config.ElectionTimeout, or give a greater --depth",
     "decide-on-long-values": (
         "fix that, or add LargeCommands to Config.Without if the adapter takes only short values"
     ),
@@ -183,6 +184,7 @@ _PROGRAM_ADVICE = {
     "report-state": "let Program.state return {0}",
     "show-writes": "define Program.read",
     # For a check that cannot pass.
+    "check-timeout": "check Program.election_timeout, or give a greater --depth",
     "decide-on-long-values": (
         "fix that, or add large_commands to Program.without if the adapter takes only short values"
     ),

@@ -65,7 +65,8 @@ def program_observations(
         yield from stall_observations(own, [healthy])
         return
     usual = {error.kind for error in errors_in(healthy.noted, healthy.printed)}
-    for text in _last_unusual([*errors_in(own.noted)], usual, finding):
+    last_words = finding.summary.partition(": ")[2]
+    for text in _last_unusual([*errors_in(own.noted, named=last_words)], usual, finding):
         yield Observation("call", text)
     # The story has the warnings, and the last words of a server that crashes.
     if finding.rule != TOTALITY:

@@ -44,7 +44,7 @@ def replay_saved(saved: SavedRun, search: ThreadedSearch) -> tuple[ThreadedResul
 
         shown = first = play(0)
         # None if the replay is the saved run; otherwise the time after which the two differ.
-        same_until = saved.same_until(first)
+        same_until = saved.same_until(first) if saved.has_finding else None
         variations = 0
         with suppress(KeyboardInterrupt):
             while same_until is not None and not shown.findings and variations < VARIATIONS:

@@ -181,6 +181,7 @@ def start_run(
             "SNAPSHOTS": int(harness.may_snapshot),
             "SHORT_VALUES": int(not harness.takes_long_values),
             "ANY_WORK": int(harness.takes_any_work),
+            "OUTLIVES_THREADS": int(harness.outlives_threads),
             "SCHEDULE": "",
             "CONTROL": variables.get("CONTROL", ""),
             "DATE": round(harness.date.timestamp() * 1e6),

@@ -45,6 +45,7 @@ from model_check.world.examples.keeping import (
     with_saved_runs,
 )
 from model_check.world.examples.merging import explaining_first, same_bug
+from model_check.world.examples.unfinished import saved_unfinished
 from model_check.world.judges.scope import CheckScope
 from model_check.world.planning import (
     RUNS,
@@ -85,6 +86,8 @@ class ThreadedResult:
     """The time limit or interrupt that has ended the check early, as a `StopReason`."""
     unrepeated: frozenset[int] = frozenset()
     """The seeds of the examples whose finding did not show when the run was repeated."""
+    unfinished: Sequence[Path] = ()
+    """The saved runs that have ended at a limit."""
     old: OldViolations = field(default_factory=Counter)
     """The findings that the base has too."""
     run_counts: RunCounts = field(default_factory=Counter)
@@ -116,7 +119,10 @@ class ThreadedResult:
             if name := scene.main_property:
                 needs[name] = [*needs.get(name, ()), scene.goal]
         if self.milestones.issuperset(chain(*usual.values())):
-            remedy = harness.worded(Advice("show-steps"))
+            missed = (it for it in self.missed_scenes.items() if it[0].main_property not in allowed)
+            whys = dict.fromkeys(why for scene, why in missed if scene.main_property)
+            steps = Advice("check-timeout") if "state" in has else Advice("show-steps")
+            remedy = "; ".join([*whys, harness.worded(steps)])
         return adequacy(needs, reached, remedy, allowed=allowed, bounded=bounded)
 
     def report_adequacy(self, allowed: Collection[str]) -> Adequacy:
@@ -132,6 +138,12 @@ class ThreadedResult:
         """The scenes that the Raft can play, each with the number of runs that show its goal."""
         goals = self.scope.goals if self.scope else Counter()
         return {scene: goals[scene.name] for scene in SCENES if scene.name in self.search.scenes}
+
+    @property
+    def missed_scenes(self) -> dict[Scene, str]:
+        """Those of the `scenes` whose goal no run shows, each with the reason."""
+        scope = self.scope or CheckScope()
+        return {it: scope.why_missed(it.name) for it, runs in self.scenes.items() if not runs}
 
     def repeats(self, group: SimilarViolations) -> bool:
         """Return whether the finding of the group's example can be shown again."""
@@ -188,6 +200,9 @@ def search_runs(
                 groups = _with_kept_files(groups, search.keep)
                 lost = (it for it in groups if not _repeats(it, search, Path(name), late))
                 unrepeated = {it.run.seed for it in lost}
+            unfinished = saved_unfinished(
+                batch.unfinished, search.harness, search.keep, has_findings=bool(groups)
+            )
     new = {group.finding.limit.name for group in groups if group.finding.limit}
     return ThreadedResult(
         search=search,
@@ -199,6 +214,7 @@ def search_runs(
         inconclusive_reasons=[*batch.inconclusive_reasons()],
         stopped_by=batch.stopped_by,
         unrepeated=frozenset(unrepeated),
+        unfinished=unfinished,
         old=batch.comparison.old if batch.comparison else Counter(),
         run_counts=batch.tally.run_counts,
         limits=[batch.limits[name] for name in sorted(batch.limits.keys() - new)],

@@ -20,7 +20,8 @@ from model_check.findings import baseline_file
 from model_check.findings.signature import Signature
 from model_check.output.files import writer
 from model_check.support.deadline import Deadline
-from model_check.world import search
+from model_check.world import runs, search
+from model_check.world.examples.saved import read_saved
 from model_check.world.examples.shorten import with_shorter_example
 from model_check.world.harness import Harness
 from model_check.world.judges.notes import RunSchedule
@@ -59,8 +60,8 @@ def world(tmp_path, monkeypatch):
     target = replace(target, has_threads=True, runs_in_world=True, arguments=(), title="example")
     monkeypatch.setattr(LibraryOptions, "target", target)
 
-    def set_runs(*runs, other=None):
-        given = {"other": other or healthy().given(), **dict(zip(SEEDS, runs, strict=False))}
+    def set_runs(*first, other=None):
+        given = {"other": other or healthy().given(), **dict(zip(SEEDS, first, strict=False))}
         damaged = forgetting().state(2, term=2, role="leader").given()
         return recorded_program(
             program.parent, {"amnesia": damaged, "second-vote": damaged, **given}
@@ -290,9 +291,69 @@ def test_a_pass_shows_the_warnings_of_its_runs(world, answer):
     assert "warning in 3 runs, a server exits: no peer" in flat(answer(0, CONFORM))
 
 
-def test_a_loop_that_may_only_wait_soon_ends_the_check(world, answer):
-    world(other=healthy().note("failure", server=2, kind="unsure").given())
+def at_limit():
+    run = healthy()
+    run.notes.append(("cut", "it has reached the limit on work"))
+    return run.given(work=200_000)
+
+
+def test_a_run_that_ends_at_a_limit_is_saved_and_replays(world, answer):
+    world(at_limit())
+    printed = flat(answer(4, f"{CONFORM} --json report.json"))
+    assert "3 of 3 runs" in printed
+    assert "at a limit raft-ref conform replay found/limit-1.json" in printed
+    assert json.loads(Path("report.json").read_text())["unfinished_runs"] == ["found/limit-1.json"]
+    assert json.loads(Path("found/limit-1.json").read_text())["items"]
+    assert "limit on work" in answer(4, "conform replay found/limit-1.json")
+    world()
+    assert "no longer ends at a limit" in answer(0, "conform replay found/limit-1.json")
+
+
+def test_a_run_that_is_stopped_from_outside_is_saved_by_its_seed(world, answer, monkeypatch):
+    real = runs.run_once
+
+    def stopping(program, spec, *others):
+        ended = real(program, spec, *others)
+        is_stopped = spec.seed == SEEDS[1]
+        return replace(ended, stopped_by="it has not ended", notes={}) if is_stopped else ended
+
+    with monkeypatch.context() as patch:
+        patch.setattr(runs, "run_once", stopping)
+        answer(4, f"conform --workers 1 --depth quick --save-schedule run.json {UNTESTED}")
+    saved = read_saved(Path("run.json"))
+    assert (saved.seed, saved.schedule) == (SEEDS[1], None)
+    answer(0, "conform replay run.json")
+
+
+@pytest.mark.parametrize(
+    "first", [at_limit(), healthy().note("failure", server=2, kind="unsure").given()]
+)
+def test_a_run_that_ends_at_a_limit_does_not_end_the_check(world, answer, first):
+    world(first, first, forgetting().given())
+    assert "at a limit" in answer(1, CONFORM)
+
+
+def test_a_call_that_the_supervisor_cannot_serve_soon_ends_the_check(world, answer):
+    world(other=healthy().note("failure", server=2, kind="unsupported", message="no").given())
     assert "1 of the runs cannot be judged" in flat(answer(4, CONFORM))
+
+
+def test_a_scene_that_is_not_reached_has_its_reason(world, answer):
+    missed = {"scenes": {"figure-8": [0], "blackout": [0]}, "missed": "no server has stood"}
+    world(other=healthy().given(**missed))
+    printed = flat(answer(0, CONFORM))
+    assert "an earlier term, and is deposed (no server has stood)" in printed
+    printed = flat(answer(4, "conform --workers 1 --depth quick"))
+    assert "just after a commit (no server has stood)" in printed
+
+
+def test_no_advice_asks_for_a_read_that_the_adapter_has(world, answer):
+    leader = WorldNotes().state(1, term=1, role="leader")
+    world(other=leader.given(has=["write", "read", "state"]))
+    printed = flat(answer(4, CONFORM))
+    assert "acknowledged writes (no run has both written and read)" in printed
+    assert "Read" not in printed
+    assert "Write" not in printed
 
 
 def test_the_adapter_is_tested_without_faults(answer):

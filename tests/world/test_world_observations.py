@@ -149,3 +149,26 @@ def test_a_file_is_involved_by_a_needed_loss_or_by_its_name():
     words = "server 1, vote: last write at 2.500 s, never synced"
     assert histories("two votes", [loss]) == [f"{words}, crash at 3.000 s"]
     assert histories("cannot read /d/vote.") == [words]
+
+
+def test_a_missing_file_counts_only_where_the_state_is_kept_or_if_the_finding_names_it():
+    def call(kind, file, detail="no such file or directory"):
+        fields = {"t": 1, "server": "1", "kind": kind, "file": file, "detail": detail}
+        return "file_call", json.dumps(fields)
+
+    searches = [
+        call("failed", "stat on /usr/lib/python3/importlib/__init__.so"),
+        call("failed", "openat on /usr/lib/debug/.build-id/4f/12.debug"),
+        call("failed", "readlink on /project/server", "invalid argument"),
+    ]
+    telling = [
+        call("failed", "openat on /raft-ref/data/wal/7"),
+        call("failed", "unlink on /var/lib/store/lock"),
+        call("failed", "openat on /project/peers.toml"),
+        call("failed", "openat on /project/log", "permission denied"),
+    ]
+    noted = [call("synced", "/var/lib/store/log"), *searches, *telling]
+    found = errors_in(noted, named="cannot read conf/peers.toml")
+    assert [it.text.split()[4] for it in found] == [
+        f"{json.loads(text)['file'].split()[2]}:" for _, text in telling
+    ]

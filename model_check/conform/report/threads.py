@@ -101,6 +101,8 @@ class ThreadedScope(ReportPart, frozen=True, kw_only=True):
     """Those of them that have differed."""
     scenes: Mapping[str, Count] = {}
     """The scenes that the Raft can play, each with the number of runs that show its goal."""
+    missed_scenes: Mapping[str, str] = {}
+    """Those whose goal no run shows, each with the reason."""
     largest: RunSizes | None = None
 
 
@@ -121,6 +123,8 @@ class ThreadedReport(Report, frozen=True, kw_only=True):
     """The causes that the baseline does not accept: unknown ones first, and then the worst."""
     doubts: Sequence[str]
     """The reasons why the check is incomplete."""
+    unfinished_runs: Sequence[str] = ()
+    """The paths of the saved runs that have ended at a limit, and so have no verdict."""
     baseline: Sequence[AcceptedPart]
     against: AgainstPart | None = None
     locations: Sequence[CauseLocation] = ()
@@ -150,6 +154,7 @@ def threaded_report(outcome: ThreadedOutcome, reason: str) -> ThreadedReport:
         reached=result.reached,
         causes=[_cause_part(cause, outcome) for cause in outcome.causes],
         doubts=result.inconclusive_reasons,
+        unfinished_runs=[*map(str, result.unfinished)],
         baseline=accepted_parts(outcome.baseline.entries, outcome.baseline.seen),
         against=against_part(outcome.against),
         locations=outcome.locations,
@@ -172,6 +177,7 @@ def _scope_part(work: ThreadedWork) -> ThreadedScope | None:
         deviations=sorted(scope.deviations),
         repeated=scope.repeated,
         scenes={scene.name: runs for scene, runs in work.result.scenes.items()},
+        missed_scenes={scene.name: why for scene, why in work.result.missed_scenes.items()},
         largest=scope.sizes,
         differences=scope.differences,
     )

@@ -19,6 +19,7 @@ from model_check.findings.stall import PROGRESS
 from model_check.inputs.documents import read_json, require_json
 from model_check.world.examples.migration import settings_in_seed
 from model_check.world.harness import FIRST_DATE, Harness
+from model_check.world.judges.failures import DEAD_THREAD
 from model_check.world.judges.notes import RunSchedule, RunSettings
 from model_check.world.judges.records import Checkpoint, checkpoints
 from model_check.world.judges.run import check_of
@@ -39,6 +40,7 @@ class SavedFinding(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True
     """The finding for which a run was saved."""
 
     violates: str
+    """Empty if the run has no finding, and has ended at a limit."""
     key: str
     summary: str
     check: str = ""
@@ -80,15 +82,24 @@ class SavedRun(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     ``adapters/kits/world/world/schedule.go`` lists their kinds and fields. A power loss may list in
     ``spares`` the files that it leaves whole, with ``#`` for numbers, as in
     ``snapshots/snap.#.tmp``."""
+    follows_seed: Literal[True] | UnsetType = UNSET
+    """Set if the run was stopped before it had told its items, so that the seed chooses them."""
     checkpoints: Sequence[Checkpoint] = ()
     """Times in milliseconds, each with a checksum of all messages and reports before it. The last
     is the time of the finding."""
 
     @property
-    def schedule(self) -> RunSchedule:
-        """The faults and commands."""
+    def schedule(self) -> RunSchedule | None:
+        """The faults and commands, unless the seed chooses them."""
+        if self.follows_seed:
+            return None
         settings = self.settings or settings_in_seed(self.seed)
         return RunSchedule(self.end, tuple(self.items), settings=settings)
+
+    @property
+    def has_finding(self) -> bool:
+        """Whether it was saved for a finding, and not because it has ended at a limit."""
+        return bool(self.finding.violates)
 
     def harness_from(self, harness: Harness) -> Harness:
         """Return ``harness`` with the settings under which the run was saved."""
@@ -96,6 +107,7 @@ class SavedRun(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
             harness,
             servers=self.servers,
             takes_any_work=self.finding.violates == PROGRESS,
+            outlives_threads=self.has_finding and not self.finding.key.startswith(DEAD_THREAD),
             doubted=frozenset(self.unchecked),
             date=self.date,
             disk_model=self.disk_model,
@@ -135,7 +147,7 @@ class Replay(NamedTuple):
 
 
 def saved_text(group: SimilarViolations, harness: Harness) -> str:
-    """Return the file for the example of ``group``, with a line for each item."""
+    """Return the file for the example of ``group``."""
     run = group.run
     finding = group.finding
     assert run.world is not None
@@ -143,14 +155,29 @@ def saved_text(group: SimilarViolations, harness: Harness) -> str:
     times = sorted({event.time for event in run.world.events if event.time < finding.time})
     times = times[:: len(times) // _MOST_CHECKPOINTS + 1]
     times += (moment.time for moment in finding.moments if moment.time < finding.time)
+    saved = SavedFinding(
+        violates=finding.rule,
+        key=finding.signature.key,
+        summary=finding.summary,
+        check=check_of(finding),
+    )
+    return _text(run, saved, harness, checkpoints(run.world.records, [*times, finding.time]))
+
+
+def unfinished_text(run: HarnessRun, harness: Harness) -> str:
+    """Return the file for a run that has ended at a limit."""
+    return _text(run, SavedFinding(violates="", key="", summary=run.inconclusive_reason), harness)
+
+
+def _text(
+    run: HarnessRun, finding: SavedFinding, harness: Harness, marks: Sequence[Checkpoint] = ()
+) -> str:
+    """Return a file with a line for each item."""
+    assert run.world is not None
+    schedule = run.world.schedule or RunSchedule(0, ())
     saved = SavedRun(
         format="raft-ref run 1",
-        finding=SavedFinding(
-            violates=finding.rule,
-            key=finding.signature.key,
-            summary=finding.summary,
-            check=check_of(finding),
-        ),
+        finding=finding,
         seed=run.seed,
         servers=harness.servers,
         options=run.options,
@@ -158,10 +185,11 @@ def saved_text(group: SimilarViolations, harness: Harness) -> str:
         date=harness.date,
         disk_model=harness.disk_model,
         base=harness.base_revision if harness.upgrades(run.seed) else UNSET,
-        settings=run.world.schedule.settings,
-        end=run.world.schedule.end,
-        items=run.world.schedule.items,
-        checkpoints=checkpoints(run.world.records, [*times, finding.time]),
+        settings=schedule.settings,
+        end=schedule.end,
+        items=schedule.items,
+        follows_seed=UNSET if run.world.schedule else True,
+        checkpoints=marks,
     )
     lines = []
     for name, value in msgspec.to_builtins(saved).items():

@@ -12,7 +12,8 @@ injected. The seed and the schedule repeat the run, and any part of a schedule i
 - `notes`: the types of the world's notes.
 - `run`: the entry point, which applies `clients` with `effects`, `states` with `restarts`,
   `applied` and `applied_index`, and `messages` to a run.
-- `failures`: panics, endless loops and stalls, with their stacks.
+- `votes`: the granted votes in the messages, and the rivals that have asked their voters.
+- `failures`: panics, dead threads, endless loops and stalls, with their stacks.
 - `remarks`: what the states add to a finding. `samples` infers from them how the Raft counts.
 - `file_calls`: the code behind a lost write or a failed call; `interruptions`: the code that a
   crash cuts off; `file_histories`: the last calls on a program's files.
@@ -22,6 +23,6 @@ injected. The seed and the schedule repeat the run, and any part of a schedule i
 - `dependency_bugs`: recognizes the known bugs of a library that the Raft links.
 - `milestones`: the notable events that a run has shown.
 - `records`: compares two runs that should be the same.
-- `story`: the events of a run that a reader needs.
+- `story`: the events of a run that a reader needs, with its `elections`.
 - `scope`: what all runs together have checked, and what they have left out.
 """

@@ -52,6 +52,8 @@ _SPINNING = re.compile(r"goroutine \d+ [^\[\n]*\[preempted")
 """Matches the head of a goroutine in a loop that changes nothing."""
 LIMITS = "spin", "memory", "unsure"
 """The kinds of failures at which the kit stops a server."""
+DEAD_THREAD = "dead-thread"
+"""The kind of failure in which a thread or a task of a program dies, and its process lives on."""
 
 
 def own_frames(traceback: str) -> list[StackFrame]:
@@ -108,6 +110,7 @@ def _failure(note: FailureNote, kit: Kit) -> RunFinding:
     verbs = {
         "panic": kit.panics,
         "recovered": "panics, and recovers",
+        DEAD_THREAD: "has a thread or task that dies",
         "exit": "exits",
         "start": "cannot start again",
         "spin": f"has a {kit.thread} that runs without end",

@@ -12,10 +12,13 @@ from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
+from model_check.wire.calls import TappedRequest
 from model_check.wire.checks import REASONS, Allowance
 from model_check.wire.files import read_and_check_wire
+from model_check.wire.format import ServerLabel
 from model_check.wire.report import LEADER_REMARK, QuotedRecord, WireFinding, request_remark
 from model_check.world.judges.notes import CHANGES, ItemNote
+from model_check.world.judges.votes import GrantedVote, granted_votes
 from model_check.world.sources import Moment, RunFinding, wire_finding
 
 _OF_TERMS = frozenset(
@@ -47,6 +50,10 @@ class JudgedMessages:
     findings: Sequence[RunFinding] = ()
     leaders: dict[int, tuple[int, str]] = field(default_factory=dict)
     """By term, the line of its leader's first request, and the name of that leader."""
+    first_requests: Sequence[TappedRequest] = ()
+    """That request of each leader, of which a term may have several."""
+    votes: Sequence[GrantedVote] | None = None
+    """None unless the messages on votes are understood."""
     reached: dict[str, int] = field(default_factory=dict)
     milestones: Sequence[str] = ()
     deviations: frozenset[str] = frozenset()
@@ -97,13 +104,17 @@ def judge_messages(
         obstacle = f"their fields are not understood ({verdict.misread or problems[0]})"
         return JudgedMessages(obstacle=obstacle, findings=findings)
     leaders: dict[int, tuple[int, str]] = {}
+    first_requests: dict[tuple[int, ServerLabel], TappedRequest] = {}
     for request in recording.leader_requests():
+        first_requests.setdefault((request.term, request.sender), request)
         leaders.setdefault(request.term, (request.line, str(request.sender)))
     kinds = {reading.kind for reading in verdict.reading}
     return JudgedMessages(
         obstacle=(undecoded or recording.gap[1]) if recording.gap else "",
         findings=findings,
         leaders=leaders,
+        first_requests=[*first_requests.values()],
+        votes=granted_votes(recording) if _OF_TERMS.isdisjoint(unchecked) else None,
         reached=dict(verdict.reached),
         milestones=verdict.milestones,
         deviations=frozenset(allowance.used),

@@ -19,7 +19,7 @@ from msgspec import UNSET, Meta, Struct, UnsetType
 
 from model_check.building.errors import TargetError
 from model_check.support.advice import Advice
-from model_check.world.kits import Kit
+from model_check.world.kits import ALLOW_POWER_LOSSES, Kit
 
 COMMANDS = frozenset({"write", "propose", "read", "delete", "cas", "load"})
 """The kinds of items by which a client uses the data. Any other item is an operator's call, a
@@ -116,6 +116,8 @@ class WorldNote(Note, kw_only=True):
     """The ways that the Raft can play, by the name of their scene."""
     goals: list[str] = []
     """The names of the scenes whose goals this run shows."""
+    missed: str = ""
+    """Why the run has not shown the goal of the scene that it plays, if it has not."""
     settings: RunSettings | None = None
     sizes: RunSizes = RunSizes()
     ignores_messages: bool = False
@@ -142,6 +144,11 @@ class WorldNote(Note, kw_only=True):
     """The number of writes that items of the kind ``load`` have made."""
     disk_faults: list[str] | None = None
     """The names of the adapter's faults; see `model_check.raft.disk_faults`."""
+
+    @property
+    def allows_power_losses(self) -> bool:
+        """False if the adapter switches them off."""
+        return all(it.advice != ALLOW_POWER_LOSSES for it in self.left_out or ())
 
 
 class ItemNote(Note, kw_only=True):
@@ -297,7 +304,17 @@ class SettledNote(ServerNote, kw_only=True):
 class FailureNote(ServerNote, kw_only=True):
     """A server fails, which ends the run."""
 
-    kind: Literal["panic", "exit", "spin", "memory", "start", "unsure", "unsupported", "recovered"]
+    kind: Literal[
+        "panic",
+        "exit",
+        "spin",
+        "memory",
+        "start",
+        "unsure",
+        "unsupported",
+        "recovered",
+        "dead-thread",
+    ]
     """``unsure`` is a loop that the kit can neither run nor tell from a wait. ``unsupported`` says
     that the supervisor cannot do what a program needs."""
     message: str = ""

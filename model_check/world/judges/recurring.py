@@ -5,8 +5,10 @@ line of a server's output. Errors are of one *kind* if they differ only in numbe
 it still recurs late in the stall, and healthy clusters do not have it after their faults.
 """
 
+import re
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
+from pathlib import PurePosixPath
 from typing import NamedTuple
 
 from msgspec import json
@@ -19,6 +21,9 @@ from raft_ref.support.text import abridged
 _LEAST_REPETITIONS = 3
 """The least number of errors of a kind in the second half of the stall."""
 _LONGEST_TEXT = 160
+_DATA_DIRECTORY = PurePosixPath("/raft-ref/data")
+"""The directory that the world gives each server for its files."""
+_NOT_FOUND = "no such file or directory", "not a directory"
 
 
 class ServerError(NamedTuple):
@@ -41,19 +46,38 @@ class ServerError(NamedTuple):
 
 
 def errors_in(
-    noted: Iterable[tuple[str, str]], printed: Iterable[PrintedLine] = ()
+    noted: Iterable[tuple[str, str]], printed: Iterable[PrintedLine] = (), named: str = ""
 ) -> Iterator[ServerError]:
-    """Yield the failed requests and system calls among the notes, and all ``printed`` lines."""
+    """Yield the failed requests and system calls among the notes, and all ``printed`` lines.
+
+    Imports, loaders and printers of backtraces look for many files in vain. So a missing file
+    counts only if it lies where the servers keep their state, or is ``named`` in that text.
+    """
+    stores = {_DATA_DIRECTORY}
     for kind, text in noted:
         if kind == "failed_request":
             note = json.decode(text)
             words = f"answers {note['method']} of server {note['sender']} with: {note['error']}"
             yield ServerError(note["t"], note["server"], words)
-        elif kind == "file_call" and (note := json.decode(text))["kind"] == "failed":
-            words = f"fails in {note['file']}: {note['detail']}"
-            yield ServerError(note["t"], int(note["server"]), words)
+        elif kind == "file_call":
+            note = json.decode(text)
+            if note["kind"] == "synced":
+                stores.add(PurePosixPath(note["file"]).parent)
+            elif note["kind"] == "failed" and not _is_search(note, stores, named):
+                words = f"fails in {note['file']}: {note['detail']}"
+                yield ServerError(note["t"], int(note["server"]), words)
     for line in printed:
         yield ServerError(line.time, line.server, f"prints: {line.text}", is_complaint(line.text))
+
+
+def _is_search(failed: Mapping[str, str], stores: Set[PurePosixPath], named: str) -> bool:
+    """Return whether a ``failed`` call has only looked for a file that does not matter."""
+    call, _, subject = failed["file"].partition(" on ")
+    path = PurePosixPath(subject)
+    if not (call.startswith("readlink") or failed["detail"] in _NOT_FOUND):
+        return False
+    is_stored = _DATA_DIRECTORY in path.parents or path.parent in stores
+    return not (is_stored or path.name in re.findall(r"[\w.-]*\w", named))
 
 
 def recurring_errors(

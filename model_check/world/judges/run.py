@@ -14,6 +14,7 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
+from itertools import chain
 from math import inf
 from pathlib import Path
 from signal import SIGINT, SIGTERM
@@ -37,6 +38,7 @@ from model_check.world.judges.effects import (
     skips_repetitions,
     with_advice,
 )
+from model_check.world.judges.elections import elections_of
 from model_check.world.judges.failures import LIMITS, failure_findings, obstacles_of_kit
 from model_check.world.judges.messages import NO_MESSAGES, UNELECTED, JudgedMessages, judge_messages
 from model_check.world.judges.milestones import run_milestones
@@ -62,12 +64,14 @@ from model_check.world.judges.notes import (
 )
 from model_check.world.judges.records import Difference, Record, records_of
 from model_check.world.judges.remarks import with_remarks
-from model_check.world.judges.restarts import restart_findings
+from model_check.world.judges.restarts import forgotten_votes, restart_findings
 from model_check.world.judges.states import StateJudge
 from model_check.world.judges.story import StoryEvent, early_ending, events_of
+from model_check.world.judges.votes import WHY_MISSED, goals_shown
 from model_check.world.kits import Kit
 from model_check.world.runner.process import EndedRun
-from model_check.world.sources import Crash, Moment, RunFinding, checked_history
+from model_check.world.scenes import scene_of
+from model_check.world.sources import Crash, RunFinding, checked_history
 from raft_ref.support.text import abridged
 
 _USUAL_LENGTH = 30
@@ -118,6 +122,8 @@ class WorldRun:
     """The ways that the Raft can play, by the name of their scene."""
     goals: Sequence[str] = ()
     """The names of the scenes whose goals the run shows."""
+    missed: Mapping[str, str] = field(default_factory=dict)
+    """If it has played a scene and missed its goal, the reason by the name of that scene."""
     sizes: RunSizes = field(default_factory=RunSizes)
     disk_faults: frozenset[str] = frozenset()
     """The names of the faults that the adapter has switched on."""
@@ -144,6 +150,8 @@ class WorldRun:
     """In milliseconds."""
     cost: int = 1
     """The number of usual runs that take as long. The world waits long to report a stall."""
+    is_at_limit: bool = False
+    """Whether it has ended at a limit, as on its work, and so cannot be judged in full."""
     schedule: RunSchedule | None = None
     aims: Sequence[AimNote] = ()
     losses: Sequence[LossNote] = ()
@@ -175,7 +183,8 @@ def judge_run(
     if "done" in ended.notes:
         return _Judges(ended, harness, history_file).verdict(is_detailed=is_detailed)
     if ended.stopped_by:
-        return JudgedRun([], [ended.stopped_by], {}, WorldRun(checks=frozenset()))
+        stopped = WorldRun(checks=frozenset(), is_at_limit=True, cost=_COST_OF_LIMIT)
+        return JudgedRun([], [ended.stopped_by], {}, stopped)
     raise _failure_of_world(ended)
 
 
@@ -276,19 +285,24 @@ class _Judges:
         reasons = [*declined.reasons(found), *self._reasons()]
         found = reported
         is_detailed = is_detailed or bool(found or self._doubted)
-        schedule = _schedule(ended, world) if is_detailed else None
+        is_at_limit = self._is_at_limit() and not declined.prevents_pass
+        schedule = _schedule(ended, world) if is_detailed or is_at_limit else None
         events: list[StoryEvent] = []
-        if schedule:
-            events += _events(ended, self._notes, self._states, self._messages)
-        if schedule and "faults_end" in ended.notes:
-            events += early_ending(schedule)
+        if schedule and is_detailed:
+            elections = elections_of(
+                self._states.elections, self._messages.first_requests, is_polled=world.polls_states
+            )
+            events += events_of(self._notes, elections)
+            events += early_ending(schedule) if "faults_end" in ended.notes else ()
+        goals = self._goals()
         run = WorldRun(
             checks=self._checks(),
             has=frozenset(world.has or ()),
             left_out=world.left_out or (),
             lacks=world.lacks or (),
             scenes=world.scenes,
-            goals=world.goals,
+            goals=goals,
+            missed=self._missed(goals),
             sizes=world.sizes,
             disk_faults=frozenset(world.disk_faults or ()),
             limits=world.limits,
@@ -304,6 +318,7 @@ class _Judges:
             spares=len(world.spares or ()),
             election_timeout=world.election_timeout_ms,
             cost=_COST_OF_LIMIT if declined.prevents_pass else _cost(world, self._notes),
+            is_at_limit=is_at_limit,
             schedule=schedule,
             aims=[*notes_of(AimNote, self._notes)] if is_detailed else (),
             losses=[*notes_of(LossNote, self._notes)],
@@ -311,6 +326,21 @@ class _Judges:
             records=records_of(ended) if is_detailed else (),
         )
         return JudgedRun(found, reasons, self._reached(), run)
+
+    def _goals(self) -> list[str]:
+        """Return the scenes whose goals the run shows. Decoded messages replace what the world has
+        inferred of votes."""
+        votes = self._messages.votes
+        if votes is None or self._messages.obstacle:
+            return self._world.goals
+        lives = [*notes_of(LifeNote, self._notes)]
+        shown = goals_shown(votes, lives, allows_power_losses=self._world.allows_power_losses)
+        return [*(it for it in self._world.goals if it not in WHY_MISSED), *dict.fromkeys(shown)]
+
+    def _missed(self, goals: Sequence[str]) -> dict[str, str]:
+        scene, _ = scene_of(self._ended.spec.seed) or ("", 0)
+        why = self._world.missed or WHY_MISSED.get(scene)
+        return {scene: why} if why and scene not in goals else {}
 
     def _findings(self) -> Iterator[RunFinding]:
         # Unlike messages, states show whether a leader that lacks an entry is still there.
@@ -351,7 +381,8 @@ class _Judges:
             restarts = restart_findings(
                 self._notes, self._states.elections, is_polled=self._world.polls_states
             )
-            yield from (it for it in restarts if it.rule not in by_messages)
+            forgotten = forgotten_votes(self._notes, self._messages.votes or ())
+            yield from (it for it in chain(restarts, forgotten) if it.rule not in by_messages)
 
     @cached_property
     def _doubted(self) -> list[RunFinding]:
@@ -368,9 +399,17 @@ class _Judges:
         if not self._world.doubts_states:
             yield from (life.committed for life in self._states.lives.values())
 
+    @property
+    def _is_history_too_hard(self) -> bool:
+        return self._history is not None and verdict_of(self._history) == "undecided"
+
+    def _is_at_limit(self) -> bool:
+        has_loop = any(note.kind == "unsure" for note in notes_of(FailureNote, self._notes))
+        return "cut" in self._ended.notes or has_loop or self._is_history_too_hard
+
     def _reasons(self) -> Iterator[str]:
         yield from self._ended.notes.get("cut", ())
-        if self._history and verdict_of(self._history) == "undecided":
+        if self._is_history_too_hard:
             yield "its history is too hard to check"
         yield from obstacles_of_kit(self._notes)
         for finding in self._doubted:
@@ -457,20 +496,3 @@ def _schedule(ended: EndedRun, world: WorldNote) -> RunSchedule:
     # One millisecond after the failure. ``t`` is in milliseconds, and a schedule in nanoseconds.
     ends += (int(_decoded(text)["t"] * 1e6) + 1_000_000 for text in ended.notes.get("failure", ()))
     return RunSchedule(ends[0] if ends else 0, items, settings=world.settings)
-
-
-def _events(
-    ended: EndedRun, notes: Sequence[Note], states: StateJudge, messages: JudgedMessages
-) -> list[StoryEvent]:
-    """Return the events of a run. Its elections are those that states or messages show."""
-    lines = ended.wire.read_bytes().splitlines() if messages.leaders else []
-    # If states show leaders, a sender that they do not show may have had another role.
-    does = "sends entries in" if states.elections else "becomes leader of"
-    moments = {}
-    for term, (line, server) in messages.leaders.items():
-        time = _decoded(lines[line - 1].decode()).get("t", 0)
-        moments[term] = Moment(time, line, int(server), f"server {server} {does} term {term}")
-    for term, note in states.elections.items():
-        text = f"server {note.server} becomes leader of term {term}"
-        moments[term] = Moment(note.t, note.line, note.server, text)
-    return [*events_of(notes, moments)]

@@ -55,6 +55,7 @@ class CheckScope:
     differences: list[Difference] = field(default_factory=list)
     warnings: dict[str, tuple[str, int]] = field(default_factory=dict)
     """By kind, the first text of a warning, and the number of runs that have one."""
+    _misses: Counter[tuple[str, str]] = field(default_factory=Counter)
     _left_out: dict[str, Omission] | None = None
     _lacks: Counter[Omission] = field(default_factory=Counter)
     _wire_obstacles: Counter[str] = field(default_factory=Counter)
@@ -68,6 +69,7 @@ class CheckScope:
         self.runs += 1
         self.checks.update(run.checks)
         self.goals.update(run.goals)
+        self._misses.update(run.missed.items())
         self.sizes = RunSizes(*map(max, astuple(self.sizes), astuple(run.sizes), strict=True))
         self.has |= run.has
         self.disk_faults |= run.disk_faults
@@ -89,16 +91,23 @@ class CheckScope:
         self._unjudged_gaps += run.has_unjudged_gap
         self._skips_repetitions |= run.skips_repetitions
 
+    def why_missed(self, scene: str) -> str:
+        """Return the most frequent reason why the runs of a scene have missed its goal."""
+        whys = (why for (name, why), _ in self._misses.most_common() if name == scene)
+        return next(whys, "no run has played it to its end")
+
     def obstacles(self, reached: Mapping[str, int]) -> Iterator[str]:
         """Yield the reasons why these runs, which have ``reached`` such events, justify no pass."""
         if not self.checks:
             whys = (f" (messages: {why})" for why, _ in self._wire_obstacles.most_common(1))
             advice = self.kit.worded(Advice("show-anything"))
-            if {"read", "write"} <= self.has:
+            if "read" in self.has:
                 advice = "no run has answered a client"
             yield f"no check applies: {advice}{next(whys, '')}"
         elif not reached.get("committed entries"):
-            yield self.kit.with_advice("no run shows a committed command", Advice("show-commits"))
+            is_hidden = self.has.isdisjoint({"read", "write"})
+            how = Advice("show-commits") if is_hidden else None
+            yield self.kit.with_advice("no run shows a committed command", how)
         else:
             # A run that ends early may lack anything.
             lacks = (lack for lack, runs in self._lacks.items() if 2 * runs > self.runs)
@@ -117,7 +126,9 @@ class CheckScope:
 
     @property
     def _advice_on_writes(self) -> Advice:
-        return Advice("show-writes") if "write" in self.has else Advice("define-write")
+        if "write" not in self.has:
+            return Advice("define-write")
+        return Advice("show-stale-read") if "read" in self.has else Advice("show-writes")
 
     @property
     def mostly_judges_messages(self) -> bool:
@@ -143,12 +154,20 @@ class CheckScope:
         if not self.checks:  # advice would be a guess, since the servers may not have started
             yield Omission(what="anything", why="no run has shown an answer, a state or a message")
             return
+        yield from self._omitted_by_clients()
+        yield from self._omitted_by_servers()
+
+    def _omitted_by_clients(self) -> Iterator[Omission]:
         if not self.checks["reads"] and "read" in self.has:
             yield Omission(what="reads", why="no read was answered")
         elif not self.checks["reads"]:
             yield Omission(what="reads", advice=Advice("define-read"))
-        if not self.checks["acknowledged writes"]:
+        if not self.checks["acknowledged writes"] and {"read", "write"} <= self.has:
+            yield Omission(what="acknowledged writes", why="no run has both written and read")
+        elif not self.checks["acknowledged writes"]:
             yield Omission(what="acknowledged writes", advice=self._advice_on_writes)
+
+    def _omitted_by_servers(self) -> Iterator[Omission]:
         if missing := [name for name in _STATE_PARTS if not self.checks[name]]:
             what = "states" if len(missing) == len(_STATE_PARTS) else listed(missing, 4)
             yield Omission(what=what, advice=_advice_on_state(missing, self.kit))

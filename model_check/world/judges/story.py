@@ -10,7 +10,7 @@ writes.
 """
 
 import re
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from itertools import groupby, pairwise
 from typing import Literal, NamedTuple
 
@@ -30,7 +30,6 @@ from model_check.world.judges.notes import (
     notes_of,
 )
 from model_check.world.judges.remarks import state_changes
-from model_check.world.kits import ALLOW_POWER_LOSSES
 from model_check.world.sources import Moment, RunFinding
 
 type EventKind = Literal["command", "ending", "state", "election", "fault", "evidence", "violation"]
@@ -96,10 +95,9 @@ def time_text(milliseconds: float) -> str:
     return f"{milliseconds / 1000:.3f} s"
 
 
-def events_of(notes: Sequence[Note], leaders: Mapping[int, Moment]) -> Iterator[StoryEvent]:
-    """Yield all faults, commands, states and elections. ``leaders`` has each term's election."""
-    left_out = (it for world in notes_of(WorldNote, notes) for it in world.left_out or ())
-    needs_no_sync = any(it.advice == ALLOW_POWER_LOSSES for it in left_out)
+def events_of(notes: Sequence[Note], elections: Iterable[Moment]) -> Iterator[StoryEvent]:
+    """Yield all faults, commands, states and ``elections``."""
+    needs_no_sync = any(not it.allows_power_losses for it in notes_of(WorldNote, notes))
     # If the adapter rules out power losses, it does not matter what a server had not synced.
     untold = {"allocation", "unsynced"} if needs_no_sync else {"allocation"}
     for changed, what, text in state_changes(notes):
@@ -118,8 +116,7 @@ def events_of(notes: Sequence[Note], leaders: Mapping[int, Moment]) -> Iterator[
             if not (sums_up_losses or note.what.kind in untold):
                 yield _noted_event(note)
     yield from (
-        StoryEvent(it.time, "election", it.text, leader=it.server, line=it.line)
-        for it in leaders.values()
+        StoryEvent(it.time, "election", it.text, leader=it.server, line=it.line) for it in elections
     )
 
 

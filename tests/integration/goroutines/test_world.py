@@ -249,3 +249,7 @@ def test_a_mistake_in_the_adapter_is_explained(run, case, message):
 
 def test_the_data_of_any_raft_is_read(builder):
     builder.test(Path(__file__).with_name("inspect_test.go"))
+
+
+def test_the_reports_of_dying_threads_are_read(builder):
+    builder.test(Path(__file__).with_name("uncaught_test.go"))

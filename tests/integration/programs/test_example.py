@@ -41,7 +41,9 @@ def edit(name, old, new):
 
 def test_the_example_passes_the_adapter_test(capsys):
     assert run(["adapter", "test"]) == 0
-    assert "Applied" not in capsys.readouterr().out
+    answer = " ".join(capsys.readouterr().out.split())
+    assert "states (ElectionSafety); messages" in answer
+    assert "Applied" not in answer
 
 
 @pytest.mark.parametrize(
@@ -62,6 +64,7 @@ def test_a_scene_aims_at_the_leader_although_a_follower_shows_a_commit_first(tmp
     late_at_leader = 'State(int(term), role, 0 if role == "leader" else int(commit))'
     edit("adapter.py", "State(int(term), role, int(commit))", late_at_leader)
     # Messages that can be decoded would show the leader.
+    edit("adapter.py", "def decode_messages(", "def _unused(")
     edit("example.py", "json.dumps(raft.outbox.pop())", "' ' + json.dumps(raft.outbox.pop())")
     build_project(project := find_project(tmp_path), print)
     harness = Harness(project.command, is_world=True, is_program=True)

@@ -19,7 +19,7 @@ pytestmark = [pytest.mark.slow("programs"), needs_supervisor]
     ids=["full-state", "in-order", "other-connection", "other-connection-without-index"],
 )
 def test_a_correct_program_passes(tmp_path, changes, without):
-    harness = example_harness(tmp_path / "project", "decodes", *changes)
+    harness = example_harness(tmp_path / "project", "spoils-decoder", *changes)
     options = {"without": without}
     runs = [run_and_check(harness, seed, tmp_path, frozenset(), options) for seed in range(5)]
     for run in runs:

@@ -6,11 +6,9 @@ from tests.support.linux_programs import example_harness, needs_supervisor
 
 pytestmark = needs_supervisor
 
-UNDECODED = "example.py", "json.dumps(raft.outbox.pop())", "' ' + json.dumps(raft.outbox.pop())"
-
 
 def calm_run(folder, *changes):
-    harness = example_harness(folder / "project", UNDECODED, *changes)
+    harness = example_harness(folder / "project", "undecoded", *changes)
     return run_and_check(harness, 0, folder, frozenset(), {}, RunManner(is_calm=True))
 
 

@@ -193,7 +193,7 @@ func (e *endpoint) advance() {
 			return
 		}
 		if !e.reachesPeer() {
-			e.HasSwallowed = e.HasSwallowed || e.isDead
+			e.HasSwallowed = e.HasSwallowed || e.isDead && s.kind == payload && s.frame.kind == dataFrame
 			e.stall(s)
 			return
 		}

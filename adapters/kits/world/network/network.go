@@ -81,7 +81,7 @@ type Network struct {
 	pruneAt      int
 	dialled      map[address]bool // whether it was ever reached
 	hasRedialled bool
-	// HasSwallowed is set once a dead connection has dropped a segment.
+	// HasSwallowed is set once a dead connection has dropped some data.
 	HasSwallowed bool
 	// held has the datagrams that wait for a change. Each is sent on by its function.
 	held []func()

@@ -84,6 +84,10 @@ type Report struct {
 	Recovered []byte `json:",omitempty"`
 	// Declined is a Declined in JSON, for the same reason.
 	Declined []byte `json:",omitempty"`
+	// Printed is a write of a program's thread that may be a part of the report of its death. Three words come
+	// first: the thread's id, whether the report begins here, and whether the thread has just met the end of
+	// a connection.
+	Printed []byte `json:",omitempty"`
 	// UsesThreshold tells that the adapter has called Server.SnapshotThreshold.
 	UsesThreshold bool `json:",omitempty"`
 	// TornCommit is the commit index in a sample that is dropped, since some mutex is held. A mutex may

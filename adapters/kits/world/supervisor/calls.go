@@ -81,6 +81,7 @@ func (t *thread) run() {
 		a, number := t.regs.args(), t.regs.call
 		t.calledAt = scheduler.Now()
 		result := t.attempt(func() int64 { return t.serve(number, a) })
+		t.seeResult(result)
 		t.reportFailure(result, number, a)
 		if logsCalls {
 			fmt.Printf("thread %d: %s%x = %d\n", t.id, nameOf(number), a, result)

@@ -82,6 +82,7 @@ type thread struct {
 	calledAt  time.Duration
 
 	buffer []byte
+	lastWords
 }
 
 var (

@@ -256,6 +256,8 @@ func (t *thread) receiveFrom(s *socket, vectors []vector, flags uint64) (got del
 	}
 	if got.count > 0 {
 		t.idleCalls = 0
+	} else if s.isStream() {
+		t.hasMetEnd = true
 	}
 	// With MSG_TRUNC, the result is a datagram's whole length, and TCP discards the bytes.
 	wantsLength := flags&syscall.MSG_TRUNC != 0

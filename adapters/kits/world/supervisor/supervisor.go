@@ -19,6 +19,7 @@
 //	paths.go        calls on paths, for package disk; also status.go, locks.go, mappings.go, aio.go and pipes.go
 //	sockets.go      calls on sockets, with options.go; inet.go hands them to package network, and unix.go has the local ones
 //	output.go       what the programs print, and the words for their end; waits.go has those for their calls
+//	deaths.go       what a thread prints as it dies
 package supervisor
 
 import (

@@ -108,6 +108,7 @@ func (t *thread) send(f *file, data []byte, flags uint64, write func([]byte) (in
 	if f.isStream {
 		t.pause()
 	}
+	t.seeWrite(f, data)
 	done := 0
 	result := t.persist(f, pollOut, flags&syscall.MSG_DONTWAIT != 0, func() syscall.Errno {
 		if done > 0 && f.events()&syscall.EPOLLERR != 0 { // the error is left for the next call

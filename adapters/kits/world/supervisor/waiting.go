@@ -145,10 +145,12 @@ func (t *thread) block(deadline time.Duration, holds func() bool) syscall.Errno 
 			t.dawdle(1)
 			return syscall.ETIMEDOUT
 		case deadline == never:
+			t.seeWait()
 			<-t.wakeup
 			t.idleCalls = 0
 			continue
 		}
+		t.seeWait()
 		t.timer.Reset(deadline + timerSlack - scheduler.Now())
 		<-t.wakeup
 		t.timer.Stop()

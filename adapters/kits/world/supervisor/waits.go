@@ -21,10 +21,11 @@ var (
 	takesDescriptor = strings.Fields(`read readv pread64 preadv write writev pwrite64 pwritev recvfrom recvmsg sendto
 		sendmsg sendfile accept accept4 connect bind listen shutdown flock fcntl fsync fdatasync ftruncate fallocate lseek close`)
 	// takesPath has the calls whose first argument is a path, and takesDirectory those whose second is.
-	takesPath      = strings.Fields("open creat stat lstat access mkdir rmdir unlink rename link truncate execve")
-	takesDirectory = strings.Fields("openat newfstatat statx faccessat mkdirat unlinkat renameat renameat2 linkat")
-	// unremarkable has the errors by which a call says that it must be repeated.
-	unremarkable = []syscall.Errno{syscall.EAGAIN, syscall.EINTR, syscall.EINPROGRESS, syscall.EALREADY}
+	takesPath      = strings.Fields("open creat stat lstat access mkdir rmdir unlink rename link truncate execve readlink")
+	takesDirectory = strings.Fields("openat newfstatat statx faccessat mkdirat unlinkat renameat renameat2 linkat readlinkat faccessat2")
+	// unremarkable has the errors by which a call says that it must be repeated, or that a descriptor is no
+	// terminal or no file.
+	unremarkable = []syscall.Errno{syscall.EAGAIN, syscall.EINTR, syscall.EINPROGRESS, syscall.EALREADY, syscall.ENOTTY, syscall.ESPIPE}
 )
 
 func init() {
@@ -59,9 +60,9 @@ func (t *thread) callText(number uint64, a args) string {
 		case name == "futex":
 			object = "a lock or a condition"
 		case slices.Contains(takesPath, name):
-			object = t.text(a[0])
+			object = t.absolute(workingDir, t.text(a[0]))
 		case slices.Contains(takesDirectory, name):
-			object = t.text(a[1])
+			object = t.absolute(a[0], t.text(a[1]))
 		case slices.Contains(takesDescriptor, name):
 			object = t.file(a.int(0)).text()
 		}

@@ -212,7 +212,7 @@ func (p *planner) failEachRead() {
 			passThreshold() // its next snapshot would keep the harm beyond a restart
 			p.audit(s, key)
 		}
-		if hasStruck {
+		if w.hasStruck(protocol.ReadErrors) {
 			w.reach(failedStartScene)
 		}
 	}

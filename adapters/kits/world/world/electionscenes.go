@@ -26,10 +26,12 @@ func (p *planner) depose() (candidates []*server, muted *item) {
 // server stores its term, or with hasCalled, once its requests are on their way.
 func (p *planner) awaitCandidate(servers []*server, hasCalled bool) *server {
 	since := p.tick
-	return p.untilOne(3*p.w.unit, servers, func(s *server) bool {
+	candidate := p.untilOne(3*p.w.unit, servers, func(s *server) bool {
 		own := p.of(s)
 		return own.initiative.tick > since && (!hasCalled || own.called > own.initiative.tick)
 	})
+	p.needs(candidate != nil, "no server was seen to stand for election within three election timeouts")
+	return candidate
 }
 
 // collectVotes lets the held requests of a candidate reach the voters, and holds all that it sends after
@@ -58,6 +60,9 @@ const (
 	halted
 	// afterwards is when the first candidate has won.
 	afterwards
+	// reconnected is the same, but it has restarted too. A transport that dials before it has a request learns
+	// of a voter's crash only by losing one, unless it dials after that crash.
+	reconnected
 )
 
 // A heartbeat says whether the voters hear from the first candidate as their leader, and when.
@@ -109,20 +114,22 @@ func (p *planner) sendHeartbeat(winner *server, voters []*server, held *item, wh
 }
 
 func (p *planner) contestAmong(candidates []*server, muted *item, way rivalry, crash string, when heartbeat) {
-	w := p.w
+	w, began := p.w, p.tick
 	first := p.awaitCandidate(candidates, true)
 	if first == nil {
 		return
 	}
 	others := without(p.members(), first)
 	held, rival := p.holdUp(first, others...), p.anyOf(without(candidates, first))
-	mayHalt := w.allows(protocol.LongPauses) && way != atOnceToo
+	mayHalt := w.allows(protocol.LongPauses) && (way == halted || way == afterwards)
 	stood := p.of(rival).initiatives
-	if way != afterwards {
+	if way == atOnceToo || way == halted {
 		if rival = p.awaitCandidate(without(candidates, first), !mayHalt); rival == nil {
 			return
 		}
 		stood = p.of(rival).initiatives - 1
+	} else if p.hasStood(rival, began) { // at nearly the same time as the first
+		stood--
 	}
 	voters := without(others, rival)
 	p.holdUp(first, rival)
@@ -136,28 +143,52 @@ func (p *planner) contestAmong(candidates []*server, muted *item, way rivalry, c
 		held = p.sendHeartbeat(first, voted, held, when)
 	}
 	own := p.offer(first)
-	if len(voted) == 0 || !p.restart(crash, voted...) {
+	if !p.needs(len(voted) > 0, "no voter was seen to store and send its vote") {
 		return
 	}
-	if crash != noCrash && p.Chance(0.5) { // a transport may need a while to connect again
+	c := challenge{rival: rival, stood: stood, voted: p.tick, hasCrash: crash != noCrash, hasPreVotes: p.of(first).askedFirst}
+	if way == reconnected {
+		if !p.restartBefore(&c, crash, voted) {
+			return
+		}
+	} else if !p.restart(crash, voted...) {
+		return
+	} else if crash != noCrash && p.Chance(0.5) { // a transport may need a while to connect again
 		w.runFor(p.timeoutsBetween(0, 0.3))
 	}
-	released := p.tick
+	c.released = p.next()
 	p.end(rivalHeld...)
-	hasAsked := func(voter *server) bool {
-		link, signs := p.link(rival, voter), p.of(rival)
-		isInTerm := signs.initiatives == stood+1 && link.heard > signs.initiative.tick
-		isPreVote := signs.initiatives == stood && p.of(first).askedFirst && link.heard > released
-		return link.arrived.tick > released && (isInTerm || isPreVote)
-	}
-	if p.untilOne(3*w.unit/2, voted, hasAsked) == nil {
+	asked := p.untilOne(3*w.unit/2, voted, func(voter *server) bool { return p.mayHaveAsked(c, voter) })
+	const whyNot = "no request of the second candidate was seen to reach a voter in the term of its vote"
+	if !p.needs(asked != nil, whyNot) {
 		return
 	}
-	if w.reach(rivalsScene); crash != noCrash {
-		w.reach(restartedVoterScene)
+	if p.needs(p.hasAsked(c, asked), whyNot) {
+		w.reach(rivalsScene)
+		// A vote that is written but not synced survives a kill.
+		if crash != noCrash && p.needs(crash == p.hardCrash(), "the voter was only killed, and has not lost power") {
+			w.reach(restartedVoterScene)
+		}
 	}
 	w.runFor(w.unit / 8)
 	p.serveBoth(first, rival, held, own)
+}
+
+// restartBefore crashes the voters, and restarts the rival while they are down. So its timer runs out before
+// theirs, and its held attempts to connect reach their next lives.
+func (p *planner) restartBefore(c *challenge, crash string, voters []*server) bool {
+	if !p.needs(p.of(c.rival).initiatives == c.stood, "the second candidate has stood too early") {
+		return false
+	}
+	for _, s := range voters {
+		p.stage(item{Kind: crash, Servers: ids(s), Lasts: p.w.unit / 3})
+	}
+	if !p.restart(kill, c.rival) {
+		return false
+	}
+	p.w.runFor(c.rival.life.began + p.promptly() - now())
+	c.stood = p.of(c.rival).initiatives // a server may store something as it starts
+	return p.awaitStarts(voters)
 }
 
 // serveBoth lets two servers that may both lead reach the voters, writes at each, and reads at the other.
@@ -291,5 +322,7 @@ func (p *planner) splitEvenly() {
 		}
 		p.w.runFor(p.w.unit * 4 / 5)
 	}
-	p.w.reach(evenSplitScene)
+	if p.needs(len(members)%2 == 0, "the cluster has an odd number of servers") {
+		p.w.reach(evenSplitScene)
+	}
 }

@@ -16,6 +16,7 @@ func (p *planner) catchUp(work func()) *server {
 	w, s := p.w, p.anyOf(p.followers())
 	apart := p.separate(s)
 	work()
+	hasMissed := s.missed > 0
 	if p.Chance(0.4) {
 		p.restart(p.anyCrash(), s)
 	}
@@ -36,7 +37,7 @@ func (p *planner) catchUp(work func()) *server {
 			w.runFor(w.unit)
 		}
 	}
-	if p.awaitUpToDate(s) {
+	if p.awaitUpToDate(s) && p.needs(hasMissed, "no write was accepted during the outage") {
 		w.reach(catchUpScene)
 	}
 	return s

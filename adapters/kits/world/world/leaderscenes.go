@@ -10,6 +10,7 @@ import "time"
 func (p *planner) outliveLeader(disturb func(old *server, others []*server) []*item) {
 	w, old := p.w, p.leader
 	others, side := p.split(old, p.anyOf(p.followers()))
+	hasSuccessor := p.deposing()
 	p.holdAll(side, others...)
 	unheard := p.holdAll(others, side...)
 	disturbances := disturb(old, others)
@@ -18,8 +19,9 @@ func (p *planner) outliveLeader(disturb func(old *server, others []*server) []*i
 		return
 	}
 	p.readEach(side, write)
-	p.end(disturbances...)
-	w.reach(deposedLeaderScene)
+	if p.end(disturbances...); hasSuccessor() {
+		w.reach(deposedLeaderScene)
+	}
 	w.runFor(p.electionTime())
 	// Replies from before the partition may still be on their way. The successor would tell of its term.
 	p.holdUp(p.leader, side...)
@@ -87,12 +89,10 @@ func (p *planner) bypassLeader() {
 // for the conflict behind that, and so relies on the consistency check.
 func (p *planner) overwrite(lost, kept func(), electsAgain bool) *server {
 	w, old := p.w, p.leader
-	before := p.tick
 	q := p.replaceLeader(lost, kept)
 	if q.holders == nil {
 		return old
 	}
-	hasOwnEntries := p.of(old).stored.tick > before
 	if electsAgain {
 		if deposed := p.leader; w.mayRestart() {
 			p.restart(kill, deposed)
@@ -107,7 +107,7 @@ func (p *planner) overwrite(lost, kept func(), electsAgain bool) *server {
 		p.dropQueued(old, q.holders...)
 	}
 	p.end(q.apart...)
-	if p.awaitUpToDate(old) && hasOwnEntries {
+	if p.awaitUpToDate(old) && q.hasLostEntries {
 		w.reach(overwriteScene)
 	}
 	return old
@@ -178,14 +178,16 @@ func (p *planner) crashAtOverwrite(old *server, q bareQuorum, isAmid bool) {
 	p.end(q.apart...)
 	if isAmid {
 		p.interruptDeletions(old, func() {
-			if p.awaitUpToDate(old) {
+			if p.awaitUpToDate(old) && q.hasLostEntries {
 				p.w.reach(overwriteScene)
 			}
 		})
 	} else if write != nil && p.until(3*p.w.unit, func() bool { return p.holds(old, write) }) {
-		p.w.reach(overwriteScene)
 		p.awaitReply(old, p.leader, write.since)
-		p.restart(p.hardCrash(), old)
+		// So far, it may have rejected the write, and stored only the new term.
+		if p.restart(p.hardCrash(), old) && q.hasLostEntries && p.awaitUpToDate(old) {
+			p.w.reach(overwriteScene)
+		}
 	}
 	p.audit(old)
 }
@@ -286,7 +288,8 @@ func (p *planner) loseReplies(isLeader bool) {
 	}
 	p.readEach([]*server{p.leader}, lost) // or the first write could count as the later one
 	p.awaitAnswers(p.leader)
-	if p.awaitCommit(p.offerAt(p.leader, lost.key), w.unit/2) && hasSpread {
+	isCommitted := p.wasCommitted(lost, hasSpread)
+	if p.awaitCommit(p.offerAt(p.leader, lost.key), w.unit/2) && p.needs(isCommitted, "the write whose reply was to be lost was not seen to be committed") {
 		w.reach(lostReplyScene)
 	}
 	if threshold := w.settings.SnapshotThreshold; w.mayTakeSnapshots() && threshold < loadClients {

@@ -84,6 +84,7 @@ type life struct {
 	hasDiskError bool
 	storedUntil  int
 	view
+	deaths
 }
 
 func (w *world) newServer(id int, status status) *server {
@@ -345,6 +346,7 @@ func (w *world) stop(s *server, event string) {
 
 // ended handles a process that has ended by itself.
 func (w *world) ended(s *server, ending link.Ending) {
+	s.life.hasEnded = true
 	switch {
 	case ending.Kind == link.Refused:
 		w.refuseWith(refusal{Problem: refusalText(ending), IsMistake: true})

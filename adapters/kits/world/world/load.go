@@ -137,10 +137,15 @@ func (p *planner) beginLoad(it item) *item {
 
 // runLoad is beginLoad, but waits for the end. It reports whether the load has made all its calls.
 func (p *planner) runLoad(count int, lasts time.Duration) bool {
-	w, it := p.w, p.beginLoad(item{Count: count, Lasts: lasts})
+	return p.awaitLoad(p.beginLoad(item{Count: count, Lasts: lasts}))
+}
+
+// awaitLoad waits for the end of a load that has just been injected, and reports as runLoad does.
+func (p *planner) awaitLoad(it *item) bool {
+	w := p.w
 	// The item is due in a nanosecond, so it has begun after two.
-	for w.runFor(2); now() < it.At+lasts && !it.IsSkipped && w.loading.clients > 0; steering.Flush() {
+	for w.runFor(2); now() < it.At+it.Lasts && !it.IsSkipped && w.loading.clients > 0; steering.Flush() {
 		w.runFor(w.scaled(time.Millisecond))
 	}
-	return !it.IsSkipped && w.loading.sent == count
+	return !it.IsSkipped && w.loading.sent == it.Count
 }

@@ -28,6 +28,7 @@
 //	EXPLAIN      1 notes what the servers wait for at the end, and the errors in their replies
 //	ACTIVITY     a file for what the run is doing
 //	ANY_WORK     1 leaves only the limit on packets; see work.go
+//	OUTLIVES_THREADS 1 goes on after a program's thread has died; see deaths.go
 //	HELLO        1 only checks that the adapter starts, and that its Config is valid
 //	KEEPER       the descriptor of a socket that asks for further runs; see keeper.go
 //
@@ -35,7 +36,7 @@
 //
 //	keeper.go    starts one run after another
 //	clock.go     timed actions, and streams of random numbers
-//	lives.go     starts and ends processes, with exits.go and settling.go; reports.go takes their reports
+//	lives.go     starts and ends processes, with exits.go, deaths.go and settling.go; reports.go takes their reports
 //	decoder.go   lets a program's adapter decode the servers' traffic
 //	setup.go     lets the adapter form the cluster
 //	schedule.go  the items; faults.go, clocks.go, upgrades.go, clients.go and members.go carry them out
@@ -47,6 +48,7 @@
 //	openings.go  sequences of items that wait for the cluster, as does comeback.go
 //	scenes.go    scripted runs, whose scripts are in the other files *scenes.go; majority.go judges lasting faults
 //	scripts.go   the steps of which scripts are made; they wait for the signs.go of any Raft
+//	evidence.go  what shows that a scene has reached its goal, and why it has not
 //	settings.go  what holds for a whole run, such as the size of the cluster, and its limits.go
 //	disks.go     errors, damage and stops; diskaims.go, diskscenes.go and windows.go plan them
 //	recovery.go  the fault-free phase, with reads.go, gone.go and leaks.go; traffic.go ends a costly one early
@@ -117,6 +119,10 @@ type world struct {
 	spared        []string      // the Spares of the latest item
 	// warnings has the first text of each kind.
 	warnings map[string]string
+	// setback is the reason why a step of a script has last failed.
+	setback string
+	// dueLastWords counts the reports of dying threads that are yet to be judged.
+	dueLastWords int
 }
 
 func main() {

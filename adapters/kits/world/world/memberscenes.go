@@ -173,10 +173,10 @@ func (p *planner) overwriteChange() {
 
 // removeLeader asks the leader to remove itself, without any fault; see awaitChange.
 func (p *planner) removeLeader() {
-	p.call(p.leader, atOnce, item{Kind: protocol.Remove, Member: p.leader.id})
-	before := len(p.w.operations)
+	leaver := p.leader
+	p.call(leaver, atOnce, item{Kind: protocol.Remove, Member: leaver.id})
 	p.serve((callTimeout+1)*p.w.unit, workload{clientGap: 1})
-	if len(p.w.operations) > before && p.w.operations[before].Kind == protocol.Remove {
+	if leaver.status >= removed {
 		p.w.reach(changedMembersScene)
 	}
 }

@@ -139,7 +139,7 @@ func (w *world) noteWorld() {
 		"has": has, "left_out": w.unreached(), "lacks": w.lacks(), "undecoded": w.recorder.Undecoded(), "warnings": w.warnings,
 		"work": w.lateWork(), "loaded": w.loaded, "disk_faults": w.diskFaultNames(),
 		"polls_states": w.IsProgram, "allows_snapshots": w.allows(protocol.Snapshots),
-		"scenes": w.playableWays(), "goals": w.shownGoals(), "settings": w.settings, "sizes": w.sizes,
+		"scenes": w.playableWays(), "goals": w.shownGoals(), "missed": w.whyMissed(), "settings": w.settings, "sizes": w.sizes,
 		"at_least_once": w.AtLeastOnce, "ignores_messages": w.IgnoreMessages, "doubts_states": w.DoubtsStates,
 	})
 }

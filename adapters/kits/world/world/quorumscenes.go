@@ -47,6 +47,8 @@ type bareQuorum struct {
 	witness *server
 	// apart has the faults that keep the rest away.
 	apart []*item
+	// hasLostEntries tells that the rest has a deposed leader with entries that no holder has.
+	hasLostEntries bool
 }
 
 // leaveOut separates the rest from a bare quorum around the leader, which commits some entries without it.
@@ -63,8 +65,11 @@ func (p *planner) leaveOut(entries int) (q bareQuorum) {
 // elect a successor, whose first entries are the kept ones. The result has no holders if they do not.
 func (p *planner) replaceLeader(lost, kept func()) (q bareQuorum) {
 	holders, rest := p.split(p.leader, p.anyOf(p.followers()))
+	old, hasSuccessor, before := p.leader, p.deposing(), p.tick
 	q.rest, q.apart = rest, []*item{p.separate(rest...)}
 	lost()
+	// A leader may refuse a write at once, and later store only its next term.
+	hasTaken := slices.ContainsFunc(p.tracked, func(write *trackedWrite) bool { return write.since >= before && !hasFailed(write) })
 	if winner := p.awaitWinner(3*p.w.unit/2, holders...); winner != nil && p.awaitVotes(winner) {
 		p.setLeader(winner)
 	} else if p.commitAmong(holders) == nil {
@@ -72,6 +77,7 @@ func (p *planner) replaceLeader(lost, kept func()) (q bareQuorum) {
 	}
 	if kept(); p.commitAmong(holders) != nil {
 		q.holders, q.witness = holders, p.anyOf(without(holders, p.leader))
+		q.hasLostEntries = hasSuccessor() && p.needs(hasTaken && p.of(old).stored.tick > before, "the leader was not seen to append a write while it was cut off")
 	}
 	return q
 }
@@ -99,6 +105,7 @@ func (p *planner) passOn(q bareQuorum, write *trackedWrite, crash string) {
 		return
 	}
 	p.separate(without(q.holders, q.witness)...)
+	needsElection := q.witness != p.leader || crash != noCrash
 	if q.witness == p.leader {
 		p.dropQueued(p.leader, q.rest...)
 	}
@@ -108,7 +115,9 @@ func (p *planner) passOn(q bareQuorum, write *trackedWrite, crash string) {
 	}
 	p.end(q.apart...)
 	if p.commitAmong(append(q.rest, q.witness)) != nil {
-		p.w.reach(bareQuorumScene)
+		if p.needs(needsElection, "the server with the entry has led already") {
+			p.w.reach(bareQuorumScene)
+		}
 		p.readEach([]*server{p.leader}, write)
 		p.awaitAnswers(p.leader)
 	}
@@ -187,7 +196,7 @@ func (p *planner) missElection() {
 	p.end(apart)
 	p.until(w.unit/2, func() bool { return p.link(witness, old).heard > since })
 	w.runFor(p.electionTime())
-	p.passOn(bareQuorum{holders, []*server{old, spare}, witness, []*item{away}}, write, noCrash)
+	p.passOn(bareQuorum{holders: holders, rest: []*server{old, spare}, witness: witness, apart: []*item{away}}, write, noCrash)
 }
 
 // overtakeRequest lets a request of the leader reach the witness after those with later entries.
@@ -222,7 +231,7 @@ func (p *planner) readEarly(holdsAtOnce bool, lag int) {
 	q := p.leaveOut(lag)
 	s, voters := q.witness, q.rest
 	write := p.offer(leader)
-	if write == nil || !p.until(w.unit/2, func() bool { return p.holds(s, write) }) {
+	if write == nil || !p.needs(p.until(w.unit/2, func() bool { return p.holds(s, write) }), "the follower was not seen to store a write") {
 		return
 	}
 	// A transport that needs more of the leader's packets for the reply is stopped only at the answer.
@@ -258,7 +267,9 @@ func (p *planner) readEarly(holdsAtOnce bool, lag int) {
 	}
 	p.readEach(voters, write)
 	p.awaitAnswers(s)
-	if p.leader = s; p.commitAmong(append(voters, s)) != nil && p.leader == s && lacksCommit {
+	p.leader = s
+	if p.commitAmong(append(voters, s)) != nil && p.needs(p.leader == s, "another server has become the leader") &&
+		p.needs(lacksCommit, "the follower may have heard of the commit before its election") {
 		w.reach(earlyReadScene)
 	}
 }
@@ -268,8 +279,9 @@ func (p *planner) readEarly(holdsAtOnce bool, lag int) {
 // returns too, and overwrites them. A Raft with a no-op sends that along, unless the batch is full.
 func (p *planner) passOnOldEntries(backlog int) {
 	w, first, others := p.w, p.leader, p.followers()
-	apart := p.separate(first)
+	apart, hasSuccessor := p.separate(first), p.deposing()
 	old := p.pileUp(backlog)
+	hasTaken := !hasFailed(old)
 	if p.w.mayPad() && backlog < 10 && p.Chance(0.3) { // a batch may be limited by its bytes
 		for range 3 {
 			p.writeLarge(first, int(p.Pick(40<<10, 600<<10)))
@@ -279,6 +291,7 @@ func (p *planner) passOnOldEntries(backlog int) {
 	if old == nil || second == nil {
 		return
 	}
+	hasOldEntries := hasSuccessor() && hasTaken
 	voters := p.votersOf(second, p.of(second).initiative.tick)
 	p.untilAll(w.unit/5, voters, func(voter *server) bool { return p.link(voter, second).sent > p.link(second, voter).followed })
 	hidden := []*item{p.holdUp(second, without(p.members(), second)...)}
@@ -297,6 +310,7 @@ func (p *planner) passOnOldEntries(backlog int) {
 	p.awaitVotes(first)
 	old = p.track(first, old.key, old.value) // only its arrivals from now on count
 	if !p.forEachWhen(w.unit, helpers, func(s *server) bool { return p.holds(s, old) }, func(s *server) { p.holdUp(first, s) }) {
+		p.miss("the returned leader was not seen to pass on its old entries")
 		return
 	}
 	p.readEach([]*server{first}, old)
@@ -304,7 +318,10 @@ func (p *planner) passOnOldEntries(backlog int) {
 	p.separate(first)
 	p.end(hidden...)
 	if write := p.commitAmong(others); write != nil {
-		w.reach(figure8Scene)
+		if p.needs(hasOldEntries, "the leader has not appended a write while it was cut off") &&
+			p.needs(p.seesStores() || p.showsValues, "neither files, states nor packets show which entries a server has") {
+			w.reach(figure8Scene)
+		}
 		p.audit(first, old.key)
 	}
 }
@@ -333,6 +350,23 @@ func (p *planner) loseMinority(number int, kind string) {
 		p.awaitNoAnswer(lost)
 	}
 	w.runFor(w.unit / 10)
+}
+
+// outlastFollower kills a follower for good, and lets one client write on. Unlike a partition, after which
+// TCP's buffers take what is sent, that leaves each message for the follower with the leader. One write at a
+// time makes one message each, and so more than a queue usually holds.
+func (p *planner) outlastFollower() {
+	const writes, mostLoads = 1100, 4
+	w, before := p.w, p.w.loaded
+	p.stage(item{Kind: kill, Servers: ids(p.anyOf(p.followers())), IsLasting: true})
+	w.runFor(2 * justAfter)
+	// The client stops at an error, as after a change of the leader.
+	for loads := 0; loads < mostLoads && w.loaded-before < writes; loads++ {
+		if p.commitAmong(without(p.members(), w.lost()...)) == nil {
+			return
+		}
+		p.awaitLoad(p.beginLoad(item{Count: writes - (w.loaded - before), Clients: 1, Lasts: 4 * longestLoad * w.unit}))
+	}
 }
 
 // leaveRivals takes the leader away for good, and leaves one server with the higher term, and one with the

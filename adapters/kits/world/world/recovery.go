@@ -348,7 +348,7 @@ func (r *recovery) stall(key string, concerned []*server, format string, values 
 	if lost := r.lost(); len(lost) > 0 {
 		key, text = "majority-"+key, fmt.Sprintf("in %v without %s, but with a healthy majority, ", waited, serverNames(ids(lost...)))
 	}
-	text += fmt.Sprintf(format, values...) + r.retries + gone
+	text += fmt.Sprintf(format, values...) + r.deadThread(concerned) + r.retries + gone
 	if largest := r.largestCommand(); largest != nil {
 		text += fmt.Sprintf("; the largest command, %s, has %d bytes", largest.Value, largest.Size)
 	}

@@ -76,6 +76,8 @@ func (w *world) receive(s *server, report protocol.Report) {
 		w.recovered(s, report.Recovered)
 	case report.Declined != nil:
 		noteDeclined(s, report.Declined)
+	case report.Printed != nil:
+		w.takeLastWords(s, report.Printed)
 	case report.UsesThreshold:
 		if !w.reached[variedThreshold] {
 			noteEvent(meaning{Kind: "setting"}, object{}, "the snapshot threshold is %d entries", w.settings.SnapshotThreshold)

@@ -65,6 +65,8 @@ type scene struct {
 	ways  []way
 	// retries is how often one run repeats a way that misses the goal, and how many others it then tries.
 	retries int
+	// usualMiss is the reason why it misses its goal, if no step of its script has failed.
+	usualMiss string
 }
 
 // A way is a script, and the settings under which it can work.
@@ -133,6 +135,7 @@ func scenes() []scene {
 			{play: func(p *planner) { p.contest(afterwards, p.hardCrash()) }, hasHardDisks: true},
 			{play: func(p *planner) { p.contest(halted, p.hardCrash()) }, hasHardDisks: true},
 			{play: func(p *planner) { p.contest(atOnceToo, p.anyCrash()) }},
+			{play: func(p *planner) { p.contest(reconnected, p.hardCrash()) }, hasHardDisks: true},
 		}},
 		{name: bareQuorumScene, needs: []need{majority}, retries: 1, ways: []way{
 			{play: func(p *planner) { p.crashWitness(atFollower) }, thresholds: high, hasHardDisks: true},
@@ -157,7 +160,7 @@ func scenes() []scene {
 			{play: func(p *planner) { p.outliveLease(standstill) }, needs: []need{freezes}},
 			{play: (*planner).bypassLeader},
 		}},
-		{name: minorityScene, needs: []need{majority}, ways: []way{
+		{name: minorityScene, needs: []need{majority}, usualMiss: "the majority has not committed and read while the others were away", ways: []way{
 			minorityWay(leadersMinority, kill),
 			minorityWay(secondMinority, kill),
 			minorityWay(thirdMinority, partition),
@@ -167,6 +170,7 @@ func scenes() []scene {
 			minorityWay(leadersMinority, freeze, freezes),
 			minorityWay(secondMinority, slowDisk, files),
 			{play: (*planner).leaveRivals, servers: []float64{3}, isLast: true},
+			{play: (*planner).outlastFollower, needs: []need{restarts}, servers: []float64{3}, thresholds: []float64{600, neverCompacts}, isLast: true},
 		}},
 		{name: overwriteScene, needs: []need{majority}, retries: 1, ways: []way{
 			{play: func(p *planner) { p.overwriteBacklog(p.Chance(0.5)) }, thresholds: none},
@@ -207,7 +211,7 @@ func scenes() []scene {
 			transferWay((*planner).replaceSender),
 			{play: (*planner).missMebibytes, needs: []need{padded}, servers: []float64{3}, thresholds: none},
 		}},
-		{name: lateSnapshotScene, needs: []need{majority, snapshots, readableMessages}, ways: []way{
+		{name: lateSnapshotScene, needs: []need{majority, snapshots, readableMessages}, usualMiss: "no snapshot was sent to the follower, or it has got no further before that arrived", ways: []way{
 			{play: (*planner).delaySnapshot, thresholds: []float64{12, 20}},
 		}},
 		{name: lostReplyScene, needs: []need{majority, part(protocol.Write)}, ways: []way{
@@ -219,17 +223,17 @@ func scenes() []scene {
 			{play: (*planner).meetChoices, thresholds: []float64{5}, hasAllChoices: true},
 			{play: (*planner).restartAll},
 		}},
-		{name: deadConnectionsScene, needs: []need{peers, (*world).maySwallow}, ways: []way{
+		{name: deadConnectionsScene, needs: []need{peers, (*world).maySwallow}, usualMiss: "no server has sent data on a dead connection", ways: []way{
 			{play: func(p *planner) { p.loseConnections(p.followers()[:1]) }},
 			{play: func(p *planner) { p.loseConnections(p.w.servers) }},
 		}},
-		{name: crashAmidWritesScene, needs: []need{restarts, compaction}, ways: []way{
+		{name: crashAmidWritesScene, needs: []need{restarts, compaction}, usualMiss: "the servers have made no step on their files but those of a plain write", ways: []way{
 			{play: (*planner).interruptSnapshots, servers: []float64{3}, thresholds: []float64{5}},
 		}},
-		{name: failedStartScene, needs: []need{majority, restarts, readErrors}, ways: []way{
+		{name: failedStartScene, needs: []need{majority, restarts, readErrors}, usualMiss: "no server has read a file as it started", ways: []way{
 			{play: (*planner).failEachRead, servers: []float64{3}, thresholds: []float64{5}},
 		}},
-		{name: changedMembersScene, needs: []need{majority}, ways: []way{
+		{name: changedMembersScene, needs: []need{majority}, usualMiss: "no change of the members was confirmed", ways: []way{
 			{play: (*planner).removeLeader, needs: []need{part(protocol.Remove)}, isLast: true},
 			{play: (*planner).missChanges, needs: []need{changes, snapshots}, servers: []float64{3}, thresholds: low, isLast: true},
 			{play: (*planner).crashAmidChanges, needs: []need{changes, restarts}, servers: []float64{3}, thresholds: high, isLast: true},
@@ -240,7 +244,7 @@ func scenes() []scene {
 			{play: (*planner).changeInTwoTerms, needs: []need{part(protocol.Remove)}, servers: []float64{4}, isLast: true},
 			{play: (*planner).compactChanges, needs: []need{changes, restarts, snapshots}, servers: []float64{3}, thresholds: low, isLast: true},
 		}},
-		{name: steadyLoadScene, ways: []way{
+		{name: steadyLoadScene, usualMiss: "no write was committed", ways: []way{
 			{play: (*planner).keepBusy, servers: []float64{3}, seeksLeaks: true, isLast: true},
 		}},
 	}
@@ -327,7 +331,11 @@ func (p *planner) play(s *scene, number int) {
 	for attempt := range 1 + 2*s.retries {
 		p.perform(func(p *planner) {
 			// After a change of the members, the world does not know which servers are a majority.
-			if !p.w.conditions[membershipChange] && p.settle() && slices.Contains(s.playable(p.w), number) {
+			if p.w.conditions[membershipChange] || !p.settle() {
+				return
+			}
+			if p.needs(slices.Contains(s.playable(p.w), number), "the cluster has lacked what the scene needs, such as its size") {
+				p.w.setback = ""
 				s.ways[number].play(p)
 			}
 		})

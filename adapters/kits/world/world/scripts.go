@@ -152,7 +152,12 @@ func (p *planner) restart(kind string, servers ...*server) bool {
 		p.stage(item{Kind: kind, Servers: ids(s)})
 	}
 	p.w.runFor(2 * justAfter)
-	return p.untilAll(10*p.w.unit, servers, (*server).isReady)
+	return p.awaitStarts(servers)
+}
+
+// awaitStarts waits until some servers run.
+func (p *planner) awaitStarts(servers []*server) bool {
+	return p.needs(p.untilAll(10*p.w.unit, servers, (*server).isReady), "a server has not started within ten election timeouts")
 }
 
 // offer gives a server a new write, and follows that. It returns nil if no client could make it.
@@ -183,7 +188,7 @@ func (p *planner) isCommitted(write *trackedWrite) bool {
 // awaitCommit waits up to the first sign of a write's commit.
 func (p *planner) awaitCommit(write *trackedWrite, patience time.Duration) bool {
 	p.until(patience, func() bool { return p.isCommitted(write) || hasFailed(write) })
-	return p.isCommitted(write)
+	return p.needs(p.isCommitted(write), "a write was not committed in time")
 }
 
 func hasFailed(write *trackedWrite) bool {
@@ -221,6 +226,8 @@ func (p *planner) commitAmong(group []*server) *trackedWrite {
 			return writes[index]
 		}
 	}
+	p.miss(ifElse(len(group) < len(p.members()), "a majority has committed nothing without the other servers", "the cluster has committed nothing") +
+		" within eight election timeouts")
 	return nil
 }
 
@@ -240,10 +247,11 @@ func (p *planner) settle() bool {
 // awaitUpToDate writes until a server stores the latest entry. The earlier ones may come in a snapshot.
 func (p *planner) awaitUpToDate(s *server) bool {
 	for range 4 {
-		if write := p.commit(); write != nil && p.until(p.w.unit, func() bool { return p.holds(s, write) }) {
+		if write := p.commit(); write != nil && p.until(p.w.unit, func() bool { return p.holds(s, write) }) && p.isUpToDate(s) {
 			return true
 		}
 	}
+	p.miss("the server that was behind was not seen to catch up")
 	return false
 }
 
@@ -269,7 +277,9 @@ func (p *planner) hasWon(s *server, since tick) bool {
 // awaitWinner returns the next of some servers that wins an election, before it has heard of that, or nil.
 func (p *planner) awaitWinner(patience time.Duration, candidates ...*server) *server {
 	since := p.tick
-	return p.untilOne(patience, candidates, func(s *server) bool { return p.hasWon(s, since) })
+	winner := p.untilOne(patience, candidates, func(s *server) bool { return p.hasWon(s, since) })
+	p.needs(winner != nil, "the server that was to lead was not seen to win an election")
+	return winner
 }
 
 // awaitVotes waits until a winner has got the replies of its voters.
@@ -279,7 +289,7 @@ func (p *planner) awaitVotes(s *server) bool {
 		return p.link(voter, s).heard > p.link(s, voter).followed
 	})
 	p.letArrive()
-	return haveReplied
+	return p.needs(haveReplied, "the votes were not seen to reach their candidate")
 }
 
 // letArrive gives a server the moment that it needs to take all of a packet that has just arrived.

@@ -40,6 +40,15 @@ type linkSigns struct {
 	overtaken tick
 	// followed is when the receiver has stored something because of an initiative of the sender.
 	followed tick
+	// announcement is the first packet after the sender's latest initiative. unprompted is the latest one that
+	// it has sent neither at its start, nor soon after it has heard from the receiver.
+	announcement, unprompted packetSigns
+}
+
+// A packetSigns follows one packet. Its arrival is 0 until a running process has got it.
+type packetSigns struct {
+	sent    stamp
+	arrived tick
 }
 
 // serverSigns has the latest signs of one server.
@@ -174,7 +183,14 @@ func (p *planner) seeData(from, to *server, data []byte) (seeArrival func()) {
 	if !p.seesStores() { // the packet has to stand for the step that has caused it
 		p.seeStore(from)
 	}
-	link, sent, size := p.link(from, to), p.next().tick, len(data)
+	link, leaving, size := p.link(from, to), p.next(), len(data)
+	sent := leaving.tick
+	if link.sent < p.of(from).initiative.tick {
+		link.announcement = packetSigns{sent: leaving}
+	}
+	if from.isUp() && now()-from.life.began > p.promptly() && now()-p.link(to, from).arrived.at > p.w.unit/10 {
+		link.unprompted = packetSigns{sent: leaving}
+	}
 	link.sent = sent
 	carried := slices.DeleteFunc(slices.Clone(p.tracked), func(write *trackedWrite) bool {
 		return !slices.ContainsFunc(write.forms, func(form []byte) bool { return bytes.Contains(data, form) })
@@ -188,6 +204,11 @@ func (p *planner) seeData(from, to *server, data []byte) (seeArrival func()) {
 	return func() {
 		if link.arrived = p.next(); sent < link.heard {
 			link.overtaken = p.tick
+		}
+		for _, packet := range []*packetSigns{&link.announcement, &link.unprompted} {
+			if packet.sent.tick == sent {
+				packet.arrived = p.tick
+			}
 		}
 		link.heard = max(link.heard, sent)
 		link.bytes += size

@@ -111,7 +111,7 @@ func (w *world) checkWork() {
 	releaseNotes()
 	// Such a run has tested no fault, or was to confirm the finding of a scene.
 	if k.phase == startPhase || w.seed&isPatient != 0 {
-		steering.Note("cut", fmt.Sprintf("it has reached the limit on work after %v, with %v, and lacks its faults", rounded(now()), k))
+		steering.Note("cut", fmt.Sprintf("it has reached the limit on work after %v, with %v, and lacks its faults%s", rounded(now()), k, w.deadThread(nil)))
 		w.endFaults()
 		w.finish()
 	}
@@ -124,6 +124,7 @@ func (w *world) conclude() {
 	if w.endFaults(); w.awaitMajority() {
 		w.awaitRecovery()
 	}
+	w.awaitLastWords()
 	w.finish()
 }
 
@@ -131,9 +132,9 @@ func (w *world) conclude() {
 func (r *recovery) limitWork() {
 	waited, reason := now()-r.began, ""
 	if r.isAtLimit() {
-		reason = fmt.Sprintf("it has reached the limit on work, with %v", r.work())
+		reason = fmt.Sprintf("it has reached the limit on work, with %v%s", r.work(), r.deadThread(nil))
 	} else if r.seed&isHasty != 0 && waited > hastyPatience*r.unit {
-		reason = "a check that has failed does not wait out every stall"
+		reason = "a check that cannot pass does not wait out every stall"
 	} else {
 		return
 	}

@@ -5,6 +5,7 @@ that run, with some of the lines that the servers have `printed`. `scope` says w
 judged and left out. `self_test` has the answer of ``raft-ref adapter test``.
 """
 
+import shlex
 from collections.abc import Iterator
 from dataclasses import replace
 
@@ -24,6 +25,8 @@ from model_check.world.runner.process import printed_text
 from model_check.world.scenes import round_length
 from model_check.world.search import RUNS, WORLD_RUNS, ThreadedResult
 from model_check.world.tally import SimilarViolations
+
+_AT_LIMIT = "look in the servers' output for what keeps them busy"
 
 
 def threaded_answer(outcome: ThreadedOutcome) -> Answer:
@@ -89,6 +92,8 @@ def _headline(outcome: ThreadedOutcome) -> str:
         return harm_words(first.worst.finding, has_faults=not result.search.is_calm) + more
     if result.inconclusive_reasons:
         return result.inconclusive_reasons[0]
+    if outcome.work.replay and not outcome.work.replay.saved.has_finding:
+        return "the run no longer ends at a limit, and shows no violation"
     if outcome.work.replay:
         return "the run is the same up to the saved violation, which no longer occurs"
     if not result.scope:
@@ -108,6 +113,8 @@ def _advice(outcome: ThreadedOutcome) -> str:
         if is_replay or outcome.against or result.search.wanted:  # the user has asked for these
             return ""
         return "fix it; until then, --against REVISION or --baseline FILE fails only on new ones"
+    if outcome.work.replay and not (outcome.causes or outcome.work.replay.saved.has_finding):
+        return "raft-ref conform makes all runs" if outcome.status == "passed" else _AT_LIMIT
     if is_replay and not outcome.causes:
         return "raft-ref conform searches for the violation in other runs"
     if limit_of(result.stopped_by) == "interrupt":
@@ -115,6 +122,8 @@ def _advice(outcome: ThreadedOutcome) -> str:
     if outcome.status == "inconclusive" and result.scope and not result.stopped_by:
         if outcome.causes:
             return "replay the finding"
+        if result.unfinished:
+            return f"replay the saved run, and {_AT_LIMIT}"
         return "raft-ref conform replay SEED shows a run"
     if outcome.baseline.is_complete and not result.stopped_by:
         return "--depth deep makes more runs, and --seed N other ones"
@@ -145,6 +154,9 @@ def _caveats(outcome: ThreadedOutcome) -> Iterator[Row]:
     yield from scope_caveats(outcome)
     is_in_headline = outcome.is_tolerated or not outcome.causes
     yield from (("limits", why) for why in result.inconclusive_reasons[int(is_in_headline) :])
+    for first in result.unfinished[:1]:
+        words = "raft-ref", "conform", "replay", str(first), *outcome.target.arguments
+        yield "at a limit", shlex.join(words)
     if result.search.is_calm:  # it is no search for bugs
         return
     if not (outcome.causes or outcome.work.replay):

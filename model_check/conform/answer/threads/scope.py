@@ -122,7 +122,7 @@ def _scene_rows(result: ThreadedResult) -> Iterator[Row]:
     scenes = result.scenes
     if not (scenes and result.scope):
         return
-    missed = [scene.goal for scene, runs in scenes.items() if not runs]
+    missed = [f"{scene.goal} ({why})" for scene, why in result.missed_scenes.items()]
     yield "scenes", f"{len(scenes) - len(missed)} of {len(scenes)} have reached their goals"
     yield "not reached", "; ".join(missed)
     sizes = result.scope.sizes
@@ -189,7 +189,7 @@ def replay_caveats(outcome: ThreadedOutcome) -> Iterator[Row]:
     if replay is None:
         return
     saved = replay.saved.finding
-    if not replay.is_shown:
+    if replay.saved.has_finding and not replay.is_shown:
         yield "saved for", f"{saved.violates}: {saved.summary}"
     if outcome.causes and replay.same_until is not None:
         text = f"the Raft acts differently after {time_text(replay.same_until)}"
