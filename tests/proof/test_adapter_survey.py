@@ -1,5 +1,6 @@
 """The prover lists its obstacles before any search, also those around the call of `serve`."""
 
+import multiprocessing
 from pathlib import Path
 
 import pytest
@@ -9,7 +10,7 @@ from model_check.conform.proving.pool import WorkerPool
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.support.deadline import Deadline
 from raft_ref import adapter
-from tests.support.adapter_proofs import source_of
+from tests.support.adapter_proofs import loaded, source_of
 from tests.support.sizes import sampled
 from tests.support.tinyraft import changed_tinyraft
 
@@ -29,7 +30,21 @@ REFUSED = {
     },
     "a time that is read at import": {BATCH: "import time\nBATCH = 1 + int(time.time()) % 2\n"},
     "an id of a process": {BATCH: "import os\nBATCH = 1 + os.getpid() % 2\n"},
-    "not the same in every process (tinyraft.BATCH)": {BATCH: "BATCH = int([*{*'12345'}][0])\n"},
+    "the order of a set that is used": {
+        BATCH: "BATCH = 16 - ([each for each in {*map(str, range(99))}][0] == '7')\n"
+    },
+    "not the same in every process (tinyraft.BATCH)": {
+        BATCH: "BATCH = int(set.__iter__({*'12345'}).__next__())\n"
+    },
+    "a file that is looked for": {BATCH: "import os\nBATCH = 16 - os.path.exists('fast')\n"},
+    "depends on the servers that were made before": {
+        "class Tiny": "import logging\nclass Tiny",
+        START: f"{START}        logging.getLogger('raft').setLevel(10 * node)\n",
+    },
+    "a change of `sys.stderr`": {BATCH: f"import io, sys\n{BATCH}sys.stderr = io.StringIO()\n"},
+    "a change of `logging.Handler.handle`": {
+        BATCH: f"import logging\n{BATCH}logging.Handler.handle = print\n"
+    },
     "not the same in every process (tinyraft.LIMIT)": {
         BATCH: f"{BATCH}LIMIT = 0\n",
         TIMEOUT: f"{TIMEOUT}    assert not LIMIT or n.term < LIMIT\n",
@@ -101,6 +116,27 @@ def test_all_obstacles_are_listed_even_in_a_row(tmp_path):
     }
     refusals = early_result(changed_tinyraft(tmp_path, changes), tmp_path).proof.refusals
     assert {source_of(each.line).strip() for each in refusals} == {*lines}
+
+
+def test_harmless_reads_at_import_are_only_named(tmp_path):
+    lines = (
+        "import os, pathlib, sys",
+        "HERE = pathlib.Path(__file__).resolve().parent",
+        "(HERE / 'logs').mkdir(exist_ok=True)",
+        "NAMES = sorted(each.upper() for each in {'a', 'b'}), [*{1, 2}], [*sorted({'a', 'b'})]",
+        "import argparse, logging, time",
+        "argparse.ArgumentParser().parse_args()",
+        "logging.Formatter.converter = time.gmtime",
+        "IS_MAC = sys.platform == 'darwin'",
+    )
+    changed_tinyraft(tmp_path, {BATCH: "\n".join((*lines, BATCH))})
+    with multiprocessing.get_context("spawn").Pool(1) as pool:
+        refusals, inputs = pool.apply(loaded, (str(tmp_path / "adapter.py"),))
+    assert refusals == []
+    assert {each.partition(" that ")[0] for each in inputs} == {
+        "the file",
+        "the fact about the machine",
+    }
 
 
 def test_a_copy_of_the_host_is_refused_if_it_is_changed(tmp_path):

@@ -3,6 +3,7 @@
 import linecache
 import multiprocessing
 
+from model_check.proof.adapter.loading import served_adapter
 from model_check.proof.adapter.prove import prove_sizes
 from tests.support.tinyraft import changed_tinyraft
 
@@ -10,6 +11,12 @@ from tests.support.tinyraft import changed_tinyraft
 def _proof(adapter, servers):
     (proof,) = prove_sizes([adapter], [servers], {})
     return proof
+
+
+def loaded(adapter):
+    """The refusals and the inputs of an adapter's import. It needs a process of its own."""
+    served = served_adapter([adapter])
+    return [each.what for each in served.refusals], served.inputs
 
 
 def proof_of(adapter, servers=3):

@@ -10,10 +10,11 @@ from contextlib import contextmanager
 from functools import partial
 from typing import Any
 
+from model_check.proof.adapter.plain_data import require_json
 from model_check.proof.interpreter.terms import TRUE
 from model_check.proof.symbolic.branches import Snapshot, reading_only, with_merged_paths
 from model_check.proof.symbolic.execution import RUN, Path, Refused, note_traceback
-from model_check.proof.symbolic.heap import described
+from model_check.proof.symbolic.heap import copy_described, described
 from model_check.proof.symbolic.lists import sequence
 
 _AT_THE_START = (
@@ -66,8 +67,11 @@ def refusals_of_first_servers(
         return refusals
     # The loggers are all that a constructor may change outside its server.
     loggers = _state_of_loggers()
-    again = [path for node in options for path in RUN.paths(TRUE, partial(first, node))]
-    if [it.value for it in again] == [it.value for it in paths] and _state_of_loggers() == loggers:
+    again, keeps_loggers = [], True
+    for node in options:
+        again += RUN.paths(TRUE, partial(first, node))
+        keeps_loggers &= _state_of_loggers() == loggers
+    if keeps_loggers and [it.value for it in again] == [it.value for it in paths]:
         return []
     what = "a constructor whose result depends on the servers that were made before"
     remedy = "Make a server from its number, its cluster and the options alone."
@@ -131,5 +135,5 @@ def call_between_steps(
             RUN.refuse("a `provides` whose answer changes", "Let it depend only on the options.")
         if library["_failing_disk"](server) is not None and not has_disk:
             RUN.refuse("a `failing_disk` that the first server lacks", "Set it in the constructor.")
-        RUN.models.called(server.fingerprint)
+        require_json(copy_described(RUN.models.called(server.fingerprint)), "`fingerprint`")
     RUN.models.called(server.close)  # it may change the server, which is dropped then

@@ -1,9 +1,9 @@
-"""Notes what a user's modules read from outside while they are imported.
+"""Notes the values that a user's modules read from outside while they are imported.
 
-The proof takes the result for a constant. That is wrong for a value that the next process does not
-get again, such as the time: it is *varying*. An environment variable, a file or a fact about the
-machine is an *input*. Like an option, it limits what the proof is about. A call in C that is not
-listed as pure or as an input counts as varying.
+The proof takes the result for a constant. That is wrong for a value that the next process may not
+get again, such as the time, a file or the order of a set: it is *varying*. An environment variable,
+a fact about the machine or a file of an installed package is an *input*. Like an option, it limits
+what the proof is about. A call in C that is not listed as pure or as an input counts as varying.
 """
 
 import ast
@@ -12,6 +12,8 @@ import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 from functools import cache, partial
+from itertools import starmap, takewhile
+from operator import call
 from pathlib import Path
 from traceback import walk_stack
 from types import (
@@ -28,6 +30,7 @@ from typing import Any
 from model_check.proof.symbolic.environment import Source
 from model_check.proof.symbolic.execution import RUN, Place
 from model_check.proof.symbolic.hooks import loaded
+from model_check.proof.symbolic.import_orders import LISTENERS
 from raft_ref.entry.definitions import is_library
 
 _DRAWS = ("Random.random", "Random.getrandbits", "urandom", "getrandom")
@@ -38,10 +41,11 @@ _CLOCKS = frozenset(
     for unit in ("", "_ns")
 )
 _DATES = ("localtime", "gmtime", "strftime", "ctime", "datetime.now", "datetime.utcnow")
+_HASHES = ("hash", "id", *(f"{it}.__hash__" for it in ("object", "str", "bytes", "tuple")))
 _VARYING = {
     **dict.fromkeys((*_CLOCKS, *_DATES, "datetime.today", "date.today"), "a time that is read"),
     **dict.fromkeys(("getpid", "getppid", "get_native_id"), "an id of a process that is read"),
-    **dict.fromkeys(("hash", "id"), "a hash or an address that is taken"),
+    **dict.fromkeys(_HASHES, "a hash or an address that is taken"),
 }
 """By the name of a function in C, the words for its result."""
 _ONLY_SHOW = frozenset(
@@ -71,17 +75,31 @@ _PURE_FUNCTIONS = frozenset(
 )
 """Further such functions and classes in C, with all methods of the classes."""
 _IMPURE = ("input", "breakpoint")
+_OF_FILES = str.split(
+    "open open_code FileIO stat lstat access listdir scandir readlink _path_exists _path_isdir "
+    "_path_isfile"
+)
+"""The functions and classes in C that find a file by its name."""
+_OF_OPEN_FILES = str.split(
+    "TextIOWrapper BufferedReader BufferedWriter _IOBase fstat ScandirIterator DirEntry"
+)
+_WITH_OWN_FILES = frozenset({"realpath", "_joinrealpath", "makedirs", "mkdir", "translation"})
+"""The library's functions that look at files only to give a full name, to make a folder, or to
+translate the messages of `argparse`."""
+_ABOUT_THE_MACHINE = frozenset(
+    str.split(
+        "os.name os.sep sys.byteorder sys.flags sys.hexversion sys.implementation sys.platform "
+        "sys.version sys.version_info"
+    )
+)
+"""The inputs that are read without a call."""
 _INPUTS = {
+    **dict.fromkeys((*_OF_FILES, *_OF_OPEN_FILES, "getcwd", "mkdir"), "the file"),
     **dict.fromkeys(
         str.split(
-            "open open_code FileIO TextIOWrapper BufferedReader BufferedWriter _IOBase stat lstat "
-            "fstat access listdir scandir ScandirIterator DirEntry readlink getcwd mkdir "
-            "_path_exists _path_isdir _path_isfile"
+            "cpu_count sched_getaffinity uname gethostname getuid geteuid isatty terminal_size "
+            "get_terminal_size"
         ),
-        "the file",
-    ),
-    **dict.fromkeys(
-        str.split("cpu_count sched_getaffinity uname gethostname getuid geteuid isatty"),
         "the fact about the machine",
     ),
 }
@@ -106,8 +124,7 @@ class ImportReads:
         self._varying: dict[Place, str] = {}
         self._modules: dict[str, str] = {}
         """The name of the module in each file that has a varying read."""
-        self.inputs: dict[str, None] = {}
-        """Words for each input."""
+        self._inputs: dict[str, None] = {}
         self.is_on = True
 
     @contextmanager
@@ -118,10 +135,12 @@ class ImportReads:
         monitoring.use_tool_id(tool, __name__)
         monitoring.register_callback(tool, monitoring.events.CALL, self._on_call)
         monitoring.set_events(tool, monitoring.events.CALL)
+        LISTENERS.append(self._note_order)
         try:
             yield
         finally:
             self.is_on = False
+            LISTENERS.pop()
             monitoring.free_tool_id(tool)
             monitoring.restart_events()
 
@@ -137,7 +156,7 @@ class ImportReads:
             self._note_input(_caller(frame), "the environment variables")
             return None
         # These call their first argument from C, where there is no event.
-        is_passed_on = any(function is each for each in (map, filter, iter))
+        is_passed_on = any(function is each for each in (map, filter, iter, starmap, call))
         for each in (function, first) if is_passed_on and callable(first) else (function,):
             self._note(frame, each)
         return None
@@ -152,19 +171,31 @@ class ImportReads:
         if (is_pure and not is_listed) or (user := _caller(frame)) is None:
             return
         file = user.f_code.co_filename
-        if owner in _INPUTS:
+        if owner in _OF_FILES and not (is_library(file) or _is_incidental(frame, user)):
+            self._note_varying(user, "a file that is looked for or read")
+        elif owner in _INPUTS:
             self._note_input(user, _INPUTS[owner])
-        elif name in ("hash", "id") and (user.f_code.co_name == "__hash__" or is_library(file)):
+        elif name in _HASHES and (user.f_code.co_name == "__hash__" or is_library(file)):
             return
         else:
             words = "a random number that is drawn" if name in _DRAWS else _VARYING.get(name)
-            self._varying[file, user.f_lineno] = words or f"a call of `{module}.{name}`"
-            self._modules[file] = user.f_globals.get("__name__", "")
+            self._note_varying(user, words or f"a call of `{module}.{name}`")
+
+    def _note_order(self, frame: FrameType) -> None:
+        if self.is_on and _caller(frame) is frame and not is_library(frame.f_code.co_filename):
+            self._note_varying(frame, "the order of a set that is used")
+
+    def _note_varying(self, user: FrameType, what: str) -> None:
+        self._varying[user.f_code.co_filename, user.f_lineno] = what
+        self._modules[user.f_code.co_filename] = user.f_globals.get("__name__", "")
 
     def _note_input(self, user: FrameType | None, what: str) -> None:
         if user:
-            line = f"{os.path.basename(user.f_code.co_filename)}:{user.f_lineno}"
-            self.inputs[f"{what} that {line} reads"] = None
+            self._inputs[_input_at(user.f_code.co_filename, user.f_lineno, what)] = None
+
+    def inputs(self) -> tuple[str, ...]:
+        """Words for each input."""
+        return (*self._inputs, *dict.fromkeys(_facts_in_sources()))
 
     def harmful(self) -> dict[Place, str]:
         """The words for each varying read on which a step may depend."""
@@ -178,6 +209,31 @@ class ImportReads:
         """The qualified names of the varying globals on which no step depends."""
         names = ((self._modules.get(place[0]), _start_time(place)) for place in self._varying)
         return {f"{module}.{name}" for module, name in names if name}
+
+
+def _input_at(file: str, line: int, what: str) -> str:
+    return f"{what} that {os.path.basename(file)}:{line} reads"
+
+
+def _is_incidental(frame: FrameType, user: FrameType) -> bool:
+    """Whether one of the functions `_WITH_OWN_FILES` runs between two frames."""
+    between = takewhile(lambda each: each is not user, (it for it, _ in walk_stack(frame)))
+    return any(each.f_code.co_name in _WITH_OWN_FILES for each in between)
+
+
+def _facts_in_sources() -> Iterator[str]:
+    """Words for each place at which the user's code names one of `_ABOUT_THE_MACHINE`."""
+    for file in _own_files():
+        for node in ast.walk(_tree(file)):
+            match node:
+                case ast.Attribute(ast.Name(module), name):
+                    names = {f"{module}.{name}"}
+                case ast.ImportFrom(origin, aliases):
+                    names = {f"{origin}.{each.name}" for each in aliases}
+                case _:
+                    continue
+            if not names.isdisjoint(_ABOUT_THE_MACHINE):
+                yield _input_at(file, node.lineno, "the fact about the machine")
 
 
 def _origin(function: Any) -> tuple[str, str] | None:
@@ -257,8 +313,8 @@ def _last_name(node: ast.AST) -> str:
 
 def _is_only_shown(place: Place) -> bool:
     match _statement_at(place):
-        case ast.Expr(ast.Call(function) as call) if _last_name(function) in _ONLY_SHOW:
-            parts = [*ast.walk(call)]
+        case ast.Expr(ast.Call(function) as shown) if _last_name(function) in _ONLY_SHOW:
+            parts = [*ast.walk(shown)]
             names = {_last_name(each.func) for each in parts if isinstance(each, ast.Call)}
             is_plain = names <= _IN_A_TEXT | {_last_name(function)}
             return is_plain and ast.NamedExpr not in map(type, parts) and not _is_defined(names)
@@ -266,8 +322,12 @@ def _is_only_shown(place: Place) -> bool:
             return False
 
 
+def _own_files() -> list[str]:
+    return sorted(each for each in RUN.files - RUN.own_files if not is_library(each))
+
+
 def _own_trees() -> list[ast.Module]:
-    return [_tree(each) for each in RUN.files - RUN.own_files if not is_library(each)]
+    return [*map(_tree, _own_files())]
 
 
 def _is_defined(names: set[str]) -> bool:

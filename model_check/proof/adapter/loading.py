@@ -68,7 +68,7 @@ class ServedAdapter:
     refusals: tuple[Refused, ...] = ()
     """Those of what the script has done before that call."""
     inputs: tuple[str, ...] = ()
-    """Words for the environment variables and files that it has read."""
+    """Words for the inputs that it has read, such as environment variables."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -173,7 +173,7 @@ def served_adapter(
         raise NotAnAdapterServer("it has ended without calling `raft_ref.adapter.serve`")
     adapter = served[0]
     refusals = *adapter.refusals, *_refusals_of_constants(adapter, reads, constants)
-    return replace(adapter, refusals=refusals, inputs=tuple(reads.inputs))
+    return replace(adapter, refusals=refusals, inputs=reads.inputs())
 
 
 def _refusals_of_constants(
@@ -182,7 +182,10 @@ def _refusals_of_constants(
     """The script has left its ``with`` and ``finally`` blocks by now, whereas a real process serves
     within them. So the comparison with the ``others`` also shows what those have undone."""
     if harmful := reads.harmful():
-        remedy = "Get it in the server's constructor or in a step, or use a fixed value."
+        remedy = (
+            "Use a fixed value or an option, and sort a set. Read a clock or a random number in "
+            "the server's constructor."
+        )
         yield from (Refused(what, remedy, place) for place, what in harmful.items())
         return
     own = constants_of(adapter.start, adapter.settings) if others else {}

@@ -6,6 +6,7 @@ from types import NoneType
 
 from model_check.proof.symbolic.classes import is_rewritten
 from model_check.proof.symbolic.descriptions import (
+    AnyOrder,
     Compound,
     Constant,
     Description,
@@ -14,9 +15,10 @@ from model_check.proof.symbolic.descriptions import (
     Rows,
     Subset,
 )
-from model_check.proof.symbolic.domains import AnyObject
+from model_check.proof.symbolic.encodings import SURROGATE_PAIR
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.heap import Encoding
+from model_check.proof.symbolic.objects import indexed_dict
 
 _SCALARS = (str, int, float, bool, NoneType)
 
@@ -25,7 +27,8 @@ def is_text(value: Description) -> bool:
     """Whether a value is a `str`, and not of a subclass."""
     match value:
         case Constant():
-            return type(value.value) is str
+            # The receiver would get such a pair as one character.
+            return type(value.value) is str and not SURROGATE_PAIR.search(value.value)
         case OneOf():
             return all(is_text(option) for _, option in value.options)
         case Compound(Encoding(kind=kind)):
@@ -52,7 +55,11 @@ def _is_json(value: Description) -> bool:
         case Rows():
             return all(_is_json(form) for _, form in value.cases())
         case Opaque():
-            return AnyObject not in value.values.kinds | value.keys.kinds
+            is_plain = value.kind is None or issubclass(value.kind, (dict, list, tuple, *_SCALARS))
+            parts = value.values, value.keys
+            return is_plain and all(
+                it.kinds <= {*_SCALARS} and not it.has_huge_integers for it in parts
+            )
         case Compound(Encoding(kind=kind)):
             return kind is str
         case Compound() | Subset():
@@ -67,11 +74,9 @@ def _is_scalar(value: object) -> bool:
 
 
 def _is_container(kind: object) -> bool:
-    if kind in (dict, list, tuple):
+    if kind in (dict, list, tuple, AnyOrder, indexed_dict()):
         return True
     if not isinstance(kind, type):
         return False
-    if kind.__module__.startswith(RUN.__module__.rpartition(".")[0]):  # it wraps a container
-        return True
     methods = (each for base in kind.__mro__ for each in vars(base).values())
     return issubclass(kind, dict | tuple) and not any(map(is_rewritten, methods))

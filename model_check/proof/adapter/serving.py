@@ -6,6 +6,7 @@ object that answers the requests, or another thread does to a server between two
 
 import ast
 import gc
+import logging
 import sys
 import threading
 from collections.abc import Iterator, Mapping
@@ -36,7 +37,10 @@ def parts_of(names: Mapping[str, Any]) -> dict[str, object]:
 def library_parts() -> dict[str, object]:
     """The functions of Python's library on which the proof relies, and all that calls the user's
     code by itself."""
-    parts: dict[str, object] = {"sys.stdin": sys.stdin}
+    parts: dict[str, object] = {"sys.stdin": sys.stdin, "sys.stderr": sys.stderr}
+    # `loggers` checks the module's settings, such as its factory of records, when they are used.
+    parts |= {f"logging.{name}": it for name, it in parts_of(vars(logging)).items() if "." in name}
+    parts["logging.Formatter.converter"] = type(logging.Formatter.converter)  # it may be `gmtime`
     for module in _MODELLED:
         own = parts_of(vars(import_module(module))).items()
         parts |= {

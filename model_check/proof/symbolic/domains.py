@@ -182,9 +182,13 @@ def is_plain_class(kind: type) -> bool:
     return found is kind and kind not in copyreg.dispatch_table and not has_special_methods(kind)
 
 
-@cache
-def has_special_methods(kind: Any) -> bool:
+def has_special_methods(kind: type) -> bool:
     """Whether showing, comparing or copying an instance may run the user's code."""
+    return _has_special_methods(kind)
+
+
+@cache
+def _has_special_methods(kind: Any) -> bool:
     members = (each for base in kind.__mro__ for each in vars(base).items())
     special = (it for name, it in members if name.startswith("__") and name not in _OF_MAKING)
     return any(map(is_users_function, special))

@@ -10,7 +10,7 @@ import base64
 import json
 import pickle
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Sized
 from dataclasses import replace
 from functools import partial
 from types import NoneType
@@ -370,7 +370,8 @@ class _Json:
 
     def _constant(self, constant: Constant, is_there: bool) -> Constant:
         if not (type(constant.value) in ATOMS or isinstance(constant.value, int | float | str)):
-            self._fail(type(constant.value).__name__, is_there and is_constant(constant.value))
+            may_be_list = isinstance(constant.value, Sized) or not is_constant(constant.value)
+            self._fail(type(constant.value).__name__, is_there and not may_be_list)
         _require_no_pair(constant.value)
         try:
             return Constant(json.loads(json.dumps(constant.value)))
@@ -412,7 +413,9 @@ class _Json:
         is_whole = is_there and isinstance(value, Compound)
         if not issubclass(kind, dict):
             if isinstance(value, Subset):
-                return value
+                if any(self._constant(Constant(it), False) != Constant(it) for it in value.keys):
+                    self._fail("member that comes back as another", False)
+                return replace(value, kind=list)
             parts = tuple(self.of(each, is_there=is_whole) for each in value.parts)
             return Compound(AnyOrder if kind is AnyOrder else list, (), parts)
         places = {key: place for place, key in enumerate(value.keys) if type(key) is not Attribute}

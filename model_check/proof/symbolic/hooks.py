@@ -23,6 +23,7 @@ from model_check.proof.symbolic.handlers import (
     require_context_manager,
 )
 from model_check.proof.symbolic.identities import identical
+from model_check.proof.symbolic.import_orders import in_order
 from model_check.proof.symbolic.intermediates import noted
 from model_check.proof.symbolic.iteration import (
     Body,
@@ -84,6 +85,7 @@ __all__ = [
     "formatted",
     "handling_by",
     "identical",
+    "in_order",
     "in_place",
     "is_in",
     "item",

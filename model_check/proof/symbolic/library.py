@@ -110,8 +110,10 @@ def _print(
     *values: object, sep: Any = None, end: Any = None, file: Any = None, flush: bool = False
 ) -> None:
     stream = sys.stdout if file is None else file
+    # The codec of a file may lack a character of a command.
+    is_standard = type(stream) is io.TextIOWrapper and stream in (sys.stdout, sys.stderr)
     is_plain = all(each is None or isinstance(each, str) for each in (sep, end))
-    if not (is_plain and type(stream) is io.TextIOWrapper and type(flush) is bool):
+    if not (is_plain and is_standard and type(flush) is bool):
         RUN.refuse("`print` with these options", "Print only to `sys.stdout` and `sys.stderr`.")
     texts.printed(*values)
 
@@ -120,6 +122,7 @@ def _write(text: Any, /) -> Any:
     """The method ``write`` of a standard stream."""
     if not isinstance(text, str):
         raise deliberate(TypeError("write() argument must be str"))
+    texts.printed(text)
     return RUN.models.length(text)
 
 

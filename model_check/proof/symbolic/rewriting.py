@@ -30,6 +30,7 @@ from model_check.proof.symbolic.expressions import (
     unsupported,
     with_noting,
 )
+from model_check.proof.symbolic.import_orders import is_marked, mark_iterables
 from model_check.proof.symbolic.iteration import PRODUCER
 from model_check.proof.symbolic.variables import (
     assigned,
@@ -65,6 +66,7 @@ _IN_PLACE = {
 
 def rewritten_module(tree: ast.Module, file: str) -> ast.Module:
     """A module in which each function has both bodies."""
+    mark_iterables(tree)
     module = _Doubler(file).visit(tree)
     ending = ast.Expr(hook("loaded", ast.Call(hook_value("module_names"), [], [])))
     return ast.fix_missing_locations(ast.Module([*module.body, ending], []))
@@ -90,7 +92,10 @@ class _Doubler:
         elif isinstance(node, _Function):
             result = copy.copy(result)
             result.body = self._bodies(node, result.body)
-        return with_noting(result, node)  # type: ignore[no-any-return]
+        result = with_noting(result, node)
+        if is_marked(node):
+            result = ast.copy_location(hook("in_order", result), node)
+        return result  # type: ignore[no-any-return]
 
     def _bodies(self, node: _Function, plain: list[ast.stmt]) -> list[ast.stmt]:
         docstring = plain[:1] if ast.get_docstring(node, clean=False) is not None else []

@@ -8,10 +8,10 @@ import math
 import numbers
 import operator
 import sys
-from collections import UserString
 from collections.abc import Callable
 from datetime import timedelta
 from enum import Flag
+from types import FunctionType
 from typing import Any, NamedTuple, NoReturn
 
 from model_check.proof.interpreter.terms import (
@@ -299,7 +299,7 @@ class Choice(StandIn):
         return Unknown.of(ANY_TEXT, TextCode(self.one_of.code))
 
     def equals(self, other: object) -> Sym | None:
-        """Whether it equals another value; None for a stand-in of which no formula says that."""
+        """Whether it equals another value; None if that is for the other value to say."""
         own = self.one_of
         if type(other) is Choice and own.may_be_text and other.one_of.may_be_text:
             options = (option.value for _, option in (*own.options, *other.one_of.options))
@@ -319,11 +319,10 @@ class Choice(StandIn):
                 for code, option in own.options
                 if (value := _equal_integer(option.value)) is not None
             )
-        if issubclass(type(other), StandIn):
-            return None
-        if own.may_be_text and isinstance(other, UserString):
-            self.refuse()
-        return self._equals_constant(other)
+        # A class in Python, such as `UserString`, may take any string for equal.
+        may_equal_text = own.may_be_text and type(type(other).__eq__) is FunctionType
+        is_open = may_equal_text or issubclass(type(other), StandIn)
+        return None if is_open else self._equals_constant(other)
 
     def _equals_constant(self, value: object) -> Sym:
         require_plain_operators(value, EQUALITY)

@@ -328,9 +328,9 @@ class UnknownContainer(UnknownStore, made_as="unknown"):
 
     def _update(self, other: object, /) -> None:
         self._require(dict, defaultdict, OrderedDict)
-        if other.__class__ not in _DICTS:
-            refuse()
         new = opaque_content(other)
+        if new.kind not in _DICTS:
+            refuse()
         self._change(new.values, new.keys)
 
     def __eq__(self, other: object) -> bool:
