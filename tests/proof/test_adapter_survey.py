@@ -134,6 +134,7 @@ def test_harmless_reads_at_import_are_only_named(tmp_path):
         refusals, inputs = pool.apply(loaded, (str(tmp_path / "adapter.py"),))
     assert refusals == []
     assert {each.partition(" that ")[0] for each in inputs} == {
+        "the environment variables",
         "the file",
         "the fact about the machine",
     }

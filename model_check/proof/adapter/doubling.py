@@ -1,7 +1,7 @@
 """Refuses a field that steps may multiply again and again. `symbolic.growth` gives the reason."""
 
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 
 from model_check.proof.adapter.abstraction import SERVER
 from model_check.proof.adapter.goals import ANY_POSITION
@@ -20,6 +20,7 @@ from model_check.proof.symbolic.growth import (
     doubling,
     is_huge,
     is_scaled_up,
+    scaled_in_turn,
 )
 
 
@@ -45,6 +46,13 @@ def refuse_doubling(induction: Induction) -> None:
                 nodes = induction.names.by_rank(each.case.node)
                 field = name.name if name.domains else in_words(name(), nodes)
                 raise Refused(f"`{field}`, which may be multiplied without limit", REMEDY, None)
+    _refuse_chain(updates)
+
+
+def _refuse_chain(updates: Collection[Update]) -> None:
+    if scaled := scaled_in_turn(updates, is_for_lengths=SMALL_LENGTHS in RUN.assumptions):
+        what = f"`{scaled.name}`, which is scaled by several factors in turn"
+        raise Refused(what, WITHOUT_FACTOR, None)
 
 
 def _first_values(induction: Induction) -> Iterator[Update]:

@@ -82,9 +82,7 @@ def doubling(
 ) -> Iterator[tuple[Update, Sym]]:
     """The updates that may multiply a number, each with the formula that it really does. A sum of
     two numbers counts only if `is_summed` holds of all that lie between them and the result."""
-    sources: dict[SymFunction, set[SymFunction]] = defaultdict(set)
-    for name, term in updates:
-        sources[name].update(filter(None, weights(term)))
+    sources = _sources(updates)
     summed = {it: {*filter(is_summed, own)} for it, own in sources.items() if is_summed(it)}
     for update in updates:
         own = {name: weight for name, weight in weights(update.term).items() if name}
@@ -94,6 +92,31 @@ def doubling(
         cyclic |= {it for it in own if is_summed(it) and _leads_to(update.name, it, summed)}
         if sum(own[each] for each in cyclic) > 1:
             yield update, _outgrows(update.term, cyclic)
+
+
+def scaled_in_turn(updates: Collection[Update], *, is_for_lengths: bool) -> SymFunction | None:
+    """An integer that gets too large a factor through a chain of others, if there is one."""
+    sources = _sources(updates)
+    links = {
+        (name, source, weight)
+        for name, term in updates
+        for source, weight in weights(term).items()
+        if source and (weight <= 1 or not _leads_to(name, source, sources))  # else see `doubling`
+    }
+    factors: dict[SymFunction, Fraction] = defaultdict(lambda: Fraction(1))
+    while grown := [(it, new) for it, old, by in links if (new := by * factors[old]) > factors[it]]:
+        for name, factor in grown:
+            factors[name] = max(factors[name], factor)
+    limit = sys.maxsize // _LENGTH if is_for_lengths else _LARGEST_STEP
+    large = (name for name, factor in factors.items() if factor > limit)
+    return min(large, key=lambda each: each.name, default=None)
+
+
+def _sources(updates: Collection[Update]) -> Mapping[SymFunction, set[SymFunction]]:
+    sources: dict[SymFunction, set[SymFunction]] = defaultdict(set)
+    for name, term in updates:
+        sources[name].update(filter(None, weights(term)))
+    return sources
 
 
 def _leads_to(

@@ -32,7 +32,7 @@ def mark_iterables(tree: ast.Module) -> None:
     ignored: set[ast.AST] = set()
     for node in ast.walk(tree):  # it gives a node before those within it
         if isinstance(node, ast.Call) and _ignores_order(node):
-            ignored.update(filter(_keeps_elements_apart, node.args))
+            ignored.update(each for each in node.args if _keeps_elements_apart(each))
         elif node not in ignored:
             for each in _iterables(node):
                 vars(each)[_MARK] = not isinstance(each, _NEVER_SETS)

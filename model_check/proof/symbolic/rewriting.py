@@ -92,10 +92,7 @@ class _Doubler:
         elif isinstance(node, _Function):
             result = copy.copy(result)
             result.body = self._bodies(node, result.body)
-        result = with_noting(result, node)
-        if is_marked(node):
-            result = ast.copy_location(hook("in_order", result), node)
-        return result  # type: ignore[no-any-return]
+        return _with_hooks(result, node)  # type: ignore[no-any-return]
 
     def _bodies(self, node: _Function, plain: list[ast.stmt]) -> list[ast.stmt]:
         docstring = plain[:1] if ast.get_docstring(node, clean=False) is not None else []
@@ -105,6 +102,12 @@ class _Doubler:
         symbolic = _FunctionRewriter(self, node, declarations).body()
         choice = ast.If(is_on(), symbolic, [_without_declarations(each) for each in plain])
         return [*docstring, *declarations, ast.copy_location(choice, node.body[0])]
+
+
+def _with_hooks(new: Any, source: Any) -> Any:
+    """A new form of a node, with the calls by which a plain run reports its value."""
+    noted = with_noting(new, source)
+    return ast.copy_location(hook("in_order", noted), source) if is_marked(source) else noted
 
 
 def _without_declarations[N: ast.AST](node: N) -> Any:

@@ -3,7 +3,12 @@
 import pytest
 
 from model_check.proof.symbolic.formulas import unknown
-from model_check.proof.symbolic.growth import fits_machine_word, is_scaled_up
+from model_check.proof.symbolic.growth import (
+    Update,
+    fits_machine_word,
+    is_scaled_up,
+    scaled_in_turn,
+)
 
 COUNT = unknown("count")()
 
@@ -20,3 +25,12 @@ COUNT = unknown("count")()
 )
 def test_large_factors_and_constants_are_found(term, fits, is_scaled):
     assert (fits_machine_word(term), is_scaled_up(term)) == (fits, is_scaled)
+
+
+def test_small_factors_in_a_chain_are_multiplied():
+    millis, micros = unknown("millis"), unknown("micros")
+    first, second = Update(millis, COUNT * 1000), Update(micros, millis() * 1000)
+    cycle = Update(millis, millis() * 2)
+    assert scaled_in_turn([first, cycle], is_for_lengths=True) is None
+    assert scaled_in_turn([first, second], is_for_lengths=True) is micros
+    assert scaled_in_turn([first, second], is_for_lengths=False) is None
