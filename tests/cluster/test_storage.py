@@ -6,6 +6,7 @@ import sqlite3
 import subprocess
 import sys
 from contextlib import closing
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -323,3 +324,20 @@ def test_an_unusable_path_is_a_one_line_error(tmp_path: Path, name: str) -> None
     with pytest.raises(StorageError) as caught:
         SqliteStorage(tmp_path / name, OWN)
     assert len(str(caught.value).splitlines()) == 1
+
+
+def test_each_commit_has_settings_that_make_it_durable(path: Path, monkeypatch) -> None:
+    """With a rollback journal, a power loss can undo a commit unless ``synchronous`` is EXTRA."""
+    commits = []
+
+    class Recording(sqlite3.Connection):
+        def execute(self, statement, *values):
+            if statement == "COMMIT":
+                asked = (f"PRAGMA {name}" for name in ("journal_mode", "synchronous"))
+                commits.append(tuple(self.cursor().execute(it).fetchone()[0] for it in asked))
+            return super().execute(statement, *values)
+
+    monkeypatch.setattr(sqlite3, "connect", partial(sqlite3.connect, factory=Recording))
+    save(path, *CHANGES)
+    assert len(commits) > len(CHANGES)
+    assert {*commits} == {("delete", 3), ("wal", 3)}

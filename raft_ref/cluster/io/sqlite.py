@@ -1,7 +1,7 @@
 """Stores a live Raft server's term, vote and log (Figure 2, persistent state) in SQLite.
 
 Each change is a transaction that writes the term, the vote, and the new entries, but never the
-whole log. With ``synchronous=FULL`` it is on the disk before `save_now` returns. SQLite
+whole log. With ``synchronous=EXTRA`` it is on the disk before `save_now` returns. SQLite
 uses a write-ahead log: then a transaction waits for the disk once, and up to four times with a
 rollback journal.
 
@@ -236,7 +236,7 @@ class SqliteStorage:
                 raise damaged(self._path, f"it is missing, but {other.name} is not")
         new.unlink(missing_ok=True)
         database = sqlite3.connect(new, isolation_level=None)
-        database.execute("PRAGMA synchronous = FULL")
+        database.execute("PRAGMA synchronous = EXTRA")
         database.executescript(f"BEGIN; {SCHEMA}")
         database.execute("INSERT INTO identity VALUES (?, ?, ?, ?)", _identity_row(identity))
         state = (0, None, 0)
@@ -254,8 +254,9 @@ class SqliteStorage:
         """Take the database for this process, and make durable what was read of it."""
         execute = self._database.execute
         execute("PRAGMA locking_mode = EXCLUSIVE")
+        # With a WAL, EXTRA is the same as FULL. But only EXTRA is durable in every journal mode.
+        execute("PRAGMA synchronous = EXTRA")
         execute("PRAGMA journal_mode = WAL")
-        execute("PRAGMA synchronous = FULL")
         execute("PRAGMA fullfsync = ON")  # where fsync alone does not reach the disk
         execute("PRAGMA secure_delete = OFF")  # Debian's default writes zeros over deleted entries
         execute(f"PRAGMA journal_size_limit = {2**23}")

@@ -8,7 +8,7 @@ interrupted the last write. But if that frame was damaged later, SQLite silently
 transactions.
 
 The two cases can be distinguished, since a transaction begins only when the previous one is on the
-disk (``synchronous=FULL``). If a complete transaction follows the frame, in the same generation of
+disk (``synchronous=EXTRA``). If a complete transaction follows the frame, in the same generation of
 the log, the frame was damaged. Damage to the very last transaction looks the same as an interrupted
 write.
 
