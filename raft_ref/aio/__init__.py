@@ -11,7 +11,7 @@ Importing this package patches nothing. From the top down:
 - `network/` carries its messages. `messages`, `states` and `values` translate them and its state,
   which becomes a `snapshot`.
 - `sandbox/` replaces clocks, randomness and files, and walls off the real ones.
-- `files` gives each server a file system of its own.
+- `files` gives each server a file system of its own, and `file_uses` tells state from logs in it.
 - `disk_faults` lets their calls fail, and `unsynced` and `damage` say what a crash leaves.
 - `choices` settles what Linux leaves open, such as the order of a directory.
 - `limits` draws the sizes that the user's class leaves open, such as that of a batch.

@@ -310,6 +310,8 @@ def _crash_after_a_command(leader: Machine) -> None:
         leader.restart()
         if leader.process.first_state.current_term > 0:
             traits.storage.unseen = "the Raft keeps its term outside its files and self.disk"
+    traits.storage.with_state |= leader.files.uses.with_state
+    traits.storage.needs_syncs |= leader.files.uses.logs_state
 
 
 def _note_storage(cluster: dict[int, Machine], traits: Traits) -> None:

@@ -1,15 +1,17 @@
 """Simulates a torn or corrupt record in the files of a user's Raft, without knowing their format.
 
 This tests a Raft that claims to survive such damage. `disk_faults` calls `tear` or `spoil` while
-the server is down. Both must guess where to strike. A file's name and content show whether it is
-the log, and an entry is found by searching for its command, such as ``v3``.
+the server is down. Both must guess where to strike. They prefer the files that hold state
+(`file_uses`). Among those, name and content show which is the log, and an entry is found by
+searching for its command, such as ``v3``.
 """
 
 import os
 import re
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 
+from raft_ref.aio.files import Files
 from raft_ref.aio.server import Damage
 from raft_ref.aio.snapshot import Snapshot
 from raft_ref.aio.unsynced import regular_files
@@ -37,11 +39,15 @@ def bad_record(state: Snapshot, distance: int) -> Damage | None:
     return Damage(index=1) if state.log else None
 
 
-def tear(root: str, records: Mapping[str, bytes]) -> str | None:
+def tear(files: Files, records: Mapping[str, bytes]) -> str | None:
     """End the log with the start of a further record, and return its path. ``records`` has the
     last append of each file."""
+
+    def preference(path: str) -> tuple[object, ...]:
+        return files.uses.holds_state(path), _rank(path, files.root, _LOG)
+
     paths = [*filter(os.path.isfile, records)]
-    path = max(reversed(paths), key=lambda each: _rank(each, root, _LOG), default=None)
+    path = max(reversed(paths), key=preference, default=None)
     if path:
         first_record, _, _ = records[path].partition(b"\n")
         length = min(len(first_record) // 2, _LONGEST_FRAGMENT)
@@ -50,20 +56,24 @@ def tear(root: str, records: Mapping[str, bytes]) -> str | None:
     return path
 
 
-def spoil(root: str, state: Snapshot, damage: Damage, stores: Collection[str]) -> str | None:
-    """Zero some bytes of a record in one of the files ``stores``, and return its path."""
-    files = {path: Path(path).read_bytes() for path, _ in regular_files(root) if path in stores}
+def spoil(files: Files, state: Snapshot, damage: Damage) -> str | None:
+    """Zero some bytes of a record in a file that the server has written, and return its path."""
+    written = (path for path, _ in regular_files(files.root) if path in files.unsynced.stores)
+    contents = {path: Path(path).read_bytes() for path in written}
     commands = [each["command"] for each in state.log]
     kind = _SNAPSHOT if damage.is_snapshot else _LOG
 
-    # The best file shows commands, then has a fitting name, then shows the most, then is largest.
+    # Of those with state, the best file shows commands, then has a fitting name, then shows the
+    # most, then is largest.
     def preference(path: str) -> tuple[object, ...]:
-        shown = 0 if damage.is_snapshot else sum(bool(_find(it, files[path])) for it in commands)
-        return bool(shown), _rank(path, root, kind), shown, len(files[path]), path
+        data = contents[path]
+        shown = 0 if damage.is_snapshot else sum(bool(_find(it, data)) for it in commands)
+        rank = _rank(path, files.root, kind)
+        return files.uses.holds_state(path), bool(shown), rank, shown, len(data), path
 
-    if (path := max(filter(files.get, files), key=preference, default=None)) is None:
+    if (path := max(filter(contents.get, contents), key=preference, default=None)) is None:
         return None
-    data = files[path]
+    data = contents[path]
     if damage.is_snapshot:
         # Two thirds into the file is likely to be past any header, and before any trailer.
         offsets = _end_of_payload(record_end=len(data) * 2 // 3)

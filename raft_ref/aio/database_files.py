@@ -8,7 +8,7 @@ All paths here are those in the server's private directory; see `files`.
 """
 
 import os
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
@@ -39,6 +39,8 @@ class Database:
     """The remark for a power loss that takes the latest change."""
     seen: dict[str, bytes | None]
     """The `contents` at the last look."""
+    look_again: Callable[[], None] | None = None
+    """Notes a commit that its library may have made since, outside the calls that the kit sees."""
 
     def contents(self) -> dict[str, bytes | None]:
         """Return the present content of each file."""
@@ -75,6 +77,8 @@ class DatabaseFiles:
     def note_crash(self) -> None:
         """Look for unsynced changes, before the end of its connections changes a database."""
         for database in self.all:
+            if database.look_again:
+                database.look_again()
             contents = database.contents().items()  # a mere read creates an empty WAL
             if all((it or None) == (database.synced[path] or None) for path, it in contents):
                 database.note = ""

@@ -273,9 +273,9 @@ class DiskFaults(FailingDisk):
         else:
             with using(None):
                 if found.is_torn:
-                    path = damage.tear(self._files.root, self.records)
+                    path = damage.tear(self._files, self.records)
                 else:
-                    path = damage.spoil(self._files.root, state, found, self._files.unsynced.stores)
+                    path = damage.spoil(self._files, state, found)
             if path is None:
                 return
             name = path.removeprefix(self._files.root).removeprefix(os.getcwd() + os.sep)

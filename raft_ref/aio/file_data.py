@@ -84,17 +84,19 @@ class File:
             self.shortest = len(self.synced)
 
     def drop(self, content: bytes, *, keeps_some: bool) -> None:
-        """Drop the changes in ``content``, except perhaps the first appended line."""
+        """Drop the changes in ``content``, except perhaps the first appended bytes."""
         if self.synced is not None:
             old = self.synced[: self.shortest]
-            first = len(old) + len(first_line(content[len(old) :])) * keeps_some
+            first = len(old) + len(first_part(content[len(old) :])) * keeps_some
             changed = (at for at, byte in enumerate(old[: len(content)]) if byte != content[at])
             self.dropped.update(changed, range(first, len(content)))
 
 
-def first_line(data: bytes) -> bytes:
-    """Return the first of several lines of text that seem to be a record each, or else nothing."""
-    line, _, rest = data.partition(b"\n")
-    is_text = rest.endswith(b"\n") and line.decode("latin-1").isprintable()
-    is_alike = line[:1] == rest[:1] or (line[:1] + rest[:1]).isalnum()
-    return line + b"\n" if is_text and is_alike else b""
+def first_part(data: bytes) -> bytes:
+    """Return the bytes that a write or a sync stores if it fails midway. The kernel knows no
+    records, so that may end anywhere.
+
+    >>> first_part(b"one two three")
+    b'one two '
+    """
+    return data[: len(data) * 2 // 3]

@@ -20,6 +20,7 @@ from itertools import count
 from typing import Any, ClassVar
 from weakref import WeakSet
 
+from raft_ref.aio.file_uses import FileUses
 from raft_ref.aio.unsynced import UnsyncedFiles
 from raft_ref.support.landlock import SHARED_MEMORY
 from raft_ref.support.scratch import claim_directory
@@ -76,6 +77,7 @@ class Files:
         self.database_paths: dict[Any, str] = {}
         """For each open connection of SQLite to a file, its private path."""
         self.unsynced = UnsyncedFiles(self.root)
+        self.uses = FileUses(self.root)
         self.faults: Any = None
         """The server's `DiskFaults`, if it has any."""
         self.changed: dict[int, int] = {}

@@ -21,6 +21,8 @@ class _Change(NamedTuple):
     loss: Loss
     inodes: frozenset[int]
     """The files and directories whose sync makes it durable."""
+    is_commit: bool
+    """Whether it is the removal of a journal by which SQLite commits."""
 
 
 class Journal:
@@ -30,11 +32,13 @@ class Journal:
         self._durable = durable
         self._changes: list[_Change] = []
 
-    def losses(self) -> list[Loss]:
-        """Return the changes, from the oldest on."""
-        return [change.loss for change in self._changes]
+    def losses(self, *, with_commits: bool = True) -> list[Loss]:
+        """Return the changes, from the oldest on; SQLite's commits only ``with_commits``."""
+        return [change.loss for change in self._changes if with_commits or not change.is_commit]
 
-    def add(self, note: str, undo: Callable[[], None], *synced_by: str) -> None:
+    def add(
+        self, note: str, undo: Callable[[], None], *synced_by: str, is_commit: bool = False
+    ) -> None:
         """Note a change, which a sync of any of the paths ``synced_by`` makes durable."""
 
         def try_undo() -> None:
@@ -42,7 +46,7 @@ class Journal:
                 undo()
 
         inodes = frozenset(os.lstat(path).st_ino for path in synced_by if os.path.lexists(path))
-        self._changes.append(_Change(Loss(next_change(), note, try_undo), inodes))
+        self._changes.append(_Change(Loss(next_change(), note, try_undo), inodes, is_commit))
 
     def created(self, path: str, writer: str) -> None:
         """Note a new file, directory or link."""

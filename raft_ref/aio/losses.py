@@ -26,7 +26,10 @@ class PowerLoss(IntEnum):
     """All data, also that of databases and mappings. Every change of a name survives."""
     LAST_NAME = 2
     """All data, and the latest change of a name."""
-    ALL = 3
+    NAMES = 3
+    """All data, and all changes of names but the removal by which SQLite commits."""
+    ALL = 4
+    """That removal, too. Saved runs name these numbers, so a further loss needs a new one."""
 
 
 class Loss(NamedTuple):

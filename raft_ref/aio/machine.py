@@ -76,6 +76,7 @@ class Machine:
         self._seed = seed
         self._threshold = threshold
         self.files = Files()
+        self.files.uses.with_state |= setup.traits.storage.with_state
         self._tokens = Counter[str]()
         """The counters that outlast a restart, such as those that name calls and connections."""
         self._starts = 0

@@ -60,6 +60,8 @@ class StorageTraits:
     """If it may sync where the kit cannot see that: a clause that says why."""
     syncs_keys: bool = False
     """Whether it calls `Server.try_sync`, so that its writes to `Server.disk` need that."""
+    with_state: set[str] = field(default_factory=set)
+    """The forms of the files that it syncs or reads back; see `FileUses`."""
     unmodelled: set[str] = field(default_factory=set)
     """The kinds of stores that it uses, and that get no faults."""
 

@@ -314,8 +314,8 @@ class UnsyncedFiles:
                 yield Loss(next_change(), note, partial(overwrite, path, durable))
         yield from self.databases.losses()
         if power >= PowerLoss.LAST_NAME:
-            names = self.journal.losses()
-            yield from names if power == PowerLoss.ALL else names[-1:]
+            names = self.journal.losses(with_commits=power == PowerLoss.ALL)
+            yield from names if power >= PowerLoss.NAMES else names[-1:]
 
     def _grouped(
         self, paths: dict[str, File | None], contents: dict[File, bytes]

@@ -25,11 +25,13 @@ BUGS = {
     "bug=unawaited-write storage=Threaded": "RESTART-",
     "storage=Unsynced": "PowerLoss",
     "storage=UnsyncedRename": "this rename to state.json is lost: sync its directory",
-    "storage=UnsyncedSqlite": "set PRAGMA synchronous = FULL",
+    "storage=UnsyncedSqlite": "syncs nothing with synchronous = OFF",
+    "storage=DefaultSqlite": "the removal of its journal: set PRAGMA synchronous = EXTRA",
 }
 TRANSPORTS = [
     "adapter.py Lines storage=File timer=fine",
     "adapter.py Frames storage=Sqlite style=gather timer=event",
+    "adapter.py Calls storage=Shelf",
     "adapter.py Sockets",
     "adapter.py Datagrams timer=call_later",
     "adapter.py Aiohttp",

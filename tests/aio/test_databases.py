@@ -11,10 +11,10 @@ SOURCE = """
 import dbm
 dbm._names[:] = [{implementation!r}]
 import dbm.dumb, os, shelve, sqlite3, sys, types
-for name in "dbm.gnu", "dbm.sqlite3":
-    sys.modules[name] = types.ModuleType(name)
-def connect(mode="delete", synchronous="full", name="a.db"):
-    db = sqlite3.connect(name, isolation_level=None)
+sys.modules["dbm.gnu"] = types.ModuleType("dbm.gnu")
+def connect(mode="delete", synchronous="extra", name="a.db", **named):
+    db = sqlite3.connect(name, **{{"isolation_level": None}} | named)
+    db.execute("pragma synchronous = extra")
     db.execute(f"pragma journal_mode = {{mode}}")
     db.execute("create table if not exists t(x)")
     db.execute(f"pragma synchronous = {{synchronous}}")
@@ -34,8 +34,8 @@ class Mine(Calls):
             assert db.execute("pragma integrity_check").fetchall() == [("ok",)]
             found = "".join(str(x) for x, in db.execute("select x from t"))
             db.close()
-        elif os.path.exists("s.dir"):
-            found = "".join(sorted(shelve.open("s", "r")))
+        elif os.path.exists("s.dir") or os.path.exists("s"):
+            found = "".join(sorted(shelve.open("s", "w")))
         print(f"[{{found}}]")
         await super().start()
     async def propose(self, command):
@@ -44,7 +44,12 @@ class Mine(Calls):
             return await super().propose(command)
         exec(command, globals())
 """
+ADVICE = "set PRAGMA synchronous = EXTRA, or journal_mode = WAL with synchronous = FULL"
 WAL = "db = connect('wal', 'normal')"
+DEFAULT = "db = connect('delete', 'full')"
+ANY = "insert into t values (?)"
+TWO = "insert into t values (1); insert into t values (2)"
+RETURNING = "execute('insert into t values (1) returning x')"
 RENAMED = "add(connect('delete', 'off', 'b.db'), 1).close(); os.rename('b.db', 'a.db')"
 SQLITE = {
     **{
@@ -52,8 +57,8 @@ SQLITE = {
         for mode in ("delete", "truncate", "persist", "memory", "off", "wal")
         for synchronous, kept in {
             "off": "",
-            "normal": {"wal": "", "truncate": "1"}.get(mode, "12"),
-            "full": "12",
+            "normal": {"wal": "", "truncate": "1", "delete": "1"}.get(mode, "12"),
+            "full": {"delete": "1"}.get(mode, "12"),
             "extra": "12",
         }.items()
     },
@@ -71,7 +76,21 @@ SQLITE = {
     "db = connect('delete', 'off'); db.execute('begin'); add(db, 1).commit()": "",
     "connect().executescript('pragma synchronous = off; insert into t values (1)')": "",
     "connect('delete', 'off').executescript("
-    "'pragma synchronous = full; insert into t values (1); pragma synchronous = off')": "1",
+    "'pragma synchronous = extra; insert into t values (1); pragma synchronous = off')": "1",
+    f"{DEFAULT}; add(db, 1).close()": "",
+    f"{DEFAULT}; add(db, 1); sync('.')": "1",
+    f"{DEFAULT}; add(db, 1); sync('a.db')": "",
+    f"{DEFAULT}; add(db, 1); add(connect(), 2); add(db, 3)": "12",
+    f"{DEFAULT}; db.execute('pragma locking_mode = exclusive'); add(db, 1)": "1",
+    f"{DEFAULT}; db.executemany({ANY!r}, [[1], [2]])": "1",
+    f"{DEFAULT}; db.executescript('{TWO}')": "1",
+    f"{DEFAULT}; db.executescript('begin; {TWO}; commit')": "",
+    f"{DEFAULT}; db.isolation_level = ''; db.executescript('begin; {TWO}; commit')": "",
+    f"{DEFAULT}; db.autocommit = False; add(db, 1).commit(); add(db, 2).commit()": "1",
+    f"{DEFAULT}; db.{RETURNING}.fetchall(); db.execute('pragma synchronous = extra')": "",
+    f"db = connect(); db.{RETURNING}.fetchone(); db.execute('pragma synchronous = off')": "1",
+    f"db = connect(); [*db.{RETURNING}]": "1",
+    "connect().executescript(\"insert into t values ('1;2') -- and;\")": "1;2",
     "add(connect(name='b.db'), 1).backup(connect())": "1",
     f"{RENAMED}; sync('.')": "",
     f"{RENAMED}; sync('a.db')": "1",
@@ -81,7 +100,7 @@ SHELVES = {
     SHELF: ("", "", "1"),
     f"{SHELF}; s.sync(); s['2'] = 2": ("", "1", "12"),
     f"{SHELF}; s.close()": ("", "1", "1"),
-    f"{SHELF}; s.sync(); sync('s.dat', 's.dir')": ("1", "1", "1"),
+    f"{SHELF}; s.sync(); sync(*[it for it in os.listdir() if it[0] == 's'])": ("1", "1", "1"),
     "s = shelve.Shelf(dbm.dumb.open('s')); s['1'] = 1; s.close()": ("", "", ""),
 }
 """For each program, the keys that are left with each of `IMPLEMENTATIONS`."""
@@ -105,8 +124,13 @@ def test_sqlite_keeps_what_its_settings_promise(tmp_path):
             assert kept != "12" or not notes or "3" in program, program
         program = f"{WAL}; add(db, 1)"
         (note,) = left_by(driver, tmp_path / "output", program)[1]
-        assert note.endswith("only at checkpoints with NORMAL: set PRAGMA synchronous = FULL")
+        assert note.endswith(f"only at checkpoints with NORMAL: {ADVICE}")
         assert left_by(driver, tmp_path / "output", program, PowerLoss.WRITES) == ("1", [])
+        program = f"{DEFAULT}; add(db, 1)"
+        (note,) = left_by(driver, tmp_path / "output", program)[1]
+        assert note.endswith(f"does not sync the removal of its journal: {ADVICE}")
+        for saved_by_0_9_0 in range(4):
+            assert left_by(driver, tmp_path / "output", program, saved_by_0_9_0) == ("1", [])
 
 
 @pytest.mark.parametrize("implementation", IMPLEMENTATIONS)

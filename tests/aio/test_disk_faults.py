@@ -72,12 +72,20 @@ UNBUFFERED = "fails(os.write, os.open('log', os.O_WRONLY | os.O_APPEND), b'bbbb\
 
 @pytest.mark.parametrize(
     ("node", "effect", "added"),
-    [(2, 0, ""), (2, 1, "bbbb\ncccc\n"), (2, 2, "bbbb\n"), (1, 2, "bbbb\nc")],
+    [(2, 0, ""), (2, 1, "bbbb\ncccc\n"), (2, 2, "bbbb\nc"), (1, 2, "bbbb\nc")],
 )
-def test_a_failed_write_tears_a_line_only_at_the_minority(server, node, effect, added):
+def test_a_short_write_counts_as_damage_only_at_the_minority(server, node, effect, added):
     steps = LOG, ("raft.write_error", 3 + effect), UNBUFFERED, "restart"
     assert server.run(*steps, node=node) == {"log": f"a\n{added}"}
     assert ("damaged_from" in server.state) == (node == 1)
+
+
+@pytest.mark.parametrize("text", ["aa\nab\n", "{a\n[b\n", "\ta\n\1b\n", "abcdef"])
+@pytest.mark.parametrize("fault", [("raft.write_error", 5), ("raft.sync_error", 2)])
+def test_the_part_that_survives_does_not_depend_on_the_text(server, fault, text):
+    append = f"fails(lambda: os.write(fd, {text.encode()!r}) and os.fsync(fd))"
+    opened = f"fd = os.open('log', os.O_WRONLY | os.O_APPEND); {append}"
+    assert server.run(LOG, fault, opened, "restart", node=2) == {"log": f"a\n{text[:4]}"}
 
 
 @pytest.mark.parametrize("effect", [0, 1, 2])
@@ -203,6 +211,33 @@ def test_a_torn_record_follows_the_synced_ones(server):
     assert server.run(*steps) == {"log": "abcdef\nabc"}
     assert server.state["damaged_from"] == 1
     assert server.run(*steps, node=2) == {"log": "abcdef\n"}
+
+
+def test_damage_goes_to_state_whatever_the_names(server):
+    state = "put('data', 'abcdef\\n', 'a')"
+    chatter = "put('wal', 'v1 is here\\n', 'a', sync=False)"
+    files = server.run(state, chatter, ("raft.torn_record",))
+    assert files == {"data": "abcdef\nabc", "wal": "v1 is here\n"}
+
+
+@pytest.mark.parametrize("reads_back", [False, True])
+def test_a_file_of_logging_is_state_if_it_is_read_back(tmp_path, reads_back):
+    source = f"""
+    import logging, os
+    class Mine(Calls):
+        async def start(self):
+            if os.path.exists("notes"):
+                print(len(open("notes").read()) if {reads_back} else os.path.getsize("notes"))
+            self.notes = logging.Logger("notes")
+            self.notes.addHandler(logging.FileHandler("notes"))
+            os.fsync(os.open(".", os.O_RDONLY))
+            self.notes.error("1")
+            await super().start()
+    """
+    with driving_source(tmp_path, source) as driver:
+        events = str(driver.init(output=str(output := tmp_path / "output"))["events"])
+        driver.custom(1, "PowerLoss") if "PowerLoss" in events else driver.event("restart", 1)
+    assert output.read_text().splitlines()[-1] == ("0" if reads_back else "2")
 
 
 def test_a_pass_names_the_stores_without_faults(tmp_path):

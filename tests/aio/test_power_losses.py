@@ -101,7 +101,7 @@ def test_a_removed_directory_comes_back_with_its_synced_files(lose_power):
     found, _ = lose_power(
         "mkdir c; add c/d 1; sync c/d; symlink c/d a; sync .; add c/d 2; rmtree c"
     )
-    assert found == ["-,-", "-,-", "1,-", "1,-"]
+    assert found == ["-,-", "-,-", "1,-", "1,-", "1,-"]
 
 
 def test_the_note_on_a_lost_rename_says_what_to_sync(lose_power):

@@ -21,7 +21,7 @@ from types import FrameType
 from typing import Any
 
 from raft_ref.aio.errors import Stopped, calling_place
-from raft_ref.aio.file_data import File, first_line
+from raft_ref.aio.file_data import File, first_part
 from raft_ref.aio.files import Files, absolute, using
 from raft_ref.aio.loop import current
 from raft_ref.aio.sandbox.patching import in_server, on_audit, replace_methods, wrap
@@ -61,16 +61,18 @@ def _package(module: str | None) -> str:
 
 
 def _is_storage(files: Files) -> bool:
-    """Return whether the running call neither logs nor shows the kit the state."""
+    """Return whether the running call neither logs nor shows the kit the state. Logging counts as
+    storage if it has written a file with state; see `FileUses`."""
     if not current.loop:
         return False
     observers = {*map(id, current.loop.threads.observers)}  # a code object is slow to hash
+    exempt = {OWN_DURABILITY} if files.uses.logs_state else _EXEMPT
     frame: FrameType | None = sys._getframe(1)
     while frame:
         package = _package(frame.f_globals.get("__name__"))
         if package == OWN_DURABILITY:
             note_unmodelled(files, "dbm and shelve")
-        if package in _EXEMPT or id(frame.f_code) in observers:
+        if package in exempt or id(frame.f_code) in observers:
             return False
         frame = frame.f_back
     if files.is_down:
@@ -98,6 +100,12 @@ def _before_write(files: Files) -> None:
 def _atomic[ResultT](files: Files, name: str, call: Callable[[], ResultT]) -> ResultT:
     """Attempt a write that has all of its effect or none."""
     return _attempt(files, "write", name, call, lambda outcome: outcome == 1 and call())
+
+
+def note_read(files: Files, path: str) -> None:
+    """Note that a file is opened to read, whether or not it exists."""
+    if path.startswith(files.root) and not files.uses.holds_state(path) and _is_storage(files):
+        files.uses.note_state(path)
 
 
 def open_path[ResultT](
@@ -145,6 +153,8 @@ def move(files: Files, source: str, target: str | None, call: Callable[[], None]
     _before_write(files)
     if target and source in files.unsynced.stores:
         files.unsynced.stores.add(target)
+    if target and files.uses.holds_state(source):
+        files.uses.note_state(target)
     source, target = os.path.normpath(source), target and os.path.normpath(target)
     change = partial(files.unsynced.move, source, target, call, calling_place())
     _atomic(files, "rename" if target else "removal", change)
@@ -152,6 +162,7 @@ def move(files: Files, source: str, target: str | None, call: Callable[[], None]
 
 def sync(files: Files, path: str) -> None:
     """Sync a file or a directory."""
+    files.uses.note_state(path)
     if not _is_storage(files):
         return
     _before_write(files)
@@ -270,7 +281,7 @@ def _write(
     *,
     syncs: bool = False,
 ) -> int:
-    """Let ``put`` write ``data``. If that fails, a part is torn only where damage is allowed."""
+    """Let ``put`` write ``data``. If that fails, a part of an append may still be written."""
     import fcntl
 
     if not (file := _known(files, descriptor)) or not (data := bytes(data)):
@@ -299,10 +310,9 @@ def _write(
         return count
 
     def instead(outcome: int) -> None:
-        part = (b"", data, first_line(data) if start == size else b"")[outcome]
-        # Only a minority of the servers may get damage, or no Raft could be safe.
+        part = (b"", data, first_part(data) if start == size else b"")[outcome]
+        # A Raft that expects damage may take that part for some, and so stop for good or abstain.
         if outcome == 2 and is_append and "torn_records" in faults.faults and faults.is_in_minority:
-            part = data[: len(data) * 2 // 3]
             faults.mark_damaged(1)
         if part:
             put_part(part)

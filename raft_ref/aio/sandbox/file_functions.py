@@ -257,8 +257,13 @@ def _open(files: Files, real: Any, file: Any, mode: str = "r", *args: Any, **nam
     else:
         writes = not set(mode).isdisjoint("wax+")
         path = _locate(files, file, writes=writes, follows="x" not in mode)
+        is_logged = writes and not callers.isdisjoint(NOT_STORAGE)
+        if is_logged:
+            files.uses.note_logged(path)
+        elif not set(mode).isdisjoint("r+"):
+            file_faults.note_read(files, path)
         # A file that a logger opens is no sign that the Raft stores its state.
-        stores = writes and callers.isdisjoint(NOT_STORAGE) and path.startswith(files.root)
+        stores = writes and not is_logged and path.startswith(files.root)
         opening = partial(real, path, mode, *args, **named)
         handle = file_faults.open_path(files, path, opening, writes=writes)
         if stores:
@@ -293,6 +298,8 @@ def _open_descriptor(
     if os.path.isdir(private) and not os.path.islink(private):  # to list it, or to sync it
         private = _locate(files, private, writes=True)
     stores = flags & WRITING and private.startswith(files.root)
+    if not flags & os.O_WRONLY:
+        file_faults.note_read(files, private)
     opening = partial(real, private, flags, mode, dir_fd=dir_fd)
     syncs = os.O_SYNC | os.O_DSYNC
     descriptor: int = file_faults.open_path(

@@ -1,8 +1,9 @@
 """Lets a simulated server keep its state in `dbm` or `shelve`.
 
-Most implementations of `dbm` open their files in C, where they cannot be redirected to the server's
-private directory. So `dbm.dumb`, which is pure Python, replaces them. For a simulated power loss, a
-database still counts as synced when the implementation that this Python would have chosen syncs.
+The usual implementation, `dbm.sqlite3`, runs as it is, and a power loss takes what SQLite's
+settings allow (`sqlite_syncs`). The others open their files in C, where they cannot be redirected
+to the server's private directory. So `dbm.dumb`, which is pure Python, replaces them. A database
+then counts as synced when the implementation that this Python would have chosen syncs.
 """
 
 import os
@@ -17,7 +18,6 @@ from raft_ref.aio.sandbox.patching import wrap
 
 _DUMB = "dbm.dumb"
 _SYNCS = {
-    "dbm.sqlite3": (("__setitem__", "__delitem__"), ""),
     "dbm.gnu": (("sync", "close", "__del__"), "call its sync()"),
     "dbm.ndbm": (("close", "__del__"), "close it"),
     _DUMB: ((), "call its sync(), and then os.fsync on its files .dat and .dir"),
@@ -28,12 +28,14 @@ _SYNCS = {
 def patch(dbm: Any) -> None:
     """Replace the functions that open a database."""
     dumb = import_module(_DUMB)
-    usual = _first_available(dbm._names)
+    real = dumb.open
+    wrap(dumb, "open", partial(_open, _DUMB))
+    if (usual := _first_available(dbm._names)) not in _SYNCS:
+        return
     methods = {
         name: partialmethod(_sync_after, getattr(dumb._Database, name)) for name in _SYNCS[usual][0]
     }
     syncing = type("_Database", (dumb._Database,), methods)
-    real = dumb.open
 
     def open_usual(*args: Any, **named: Any) -> Any:
         database = _open(usual, real, *args, **named)
@@ -41,7 +43,6 @@ def patch(dbm: Any) -> None:
         return database
 
     dbm.open = open_usual
-    wrap(dumb, "open", partial(_open, _DUMB))
 
 
 def _first_available(names: list[str]) -> str:

@@ -75,12 +75,15 @@ class Shelf(Memory):
     def write(self, state):
         super().write(state)
         self.disk.sync()
-        os.sync()  # since dbm.dumb does not
+        os.sync()  # since not every implementation of dbm does
 
 
 class Sqlite(Threaded):
+    synchronous = "EXTRA"
+
     def load(self):
         self.database = sqlite3.connect("state.db", check_same_thread=False)
+        self.database.execute(f"PRAGMA synchronous = {self.synchronous}")
         self.database.execute("CREATE TABLE IF NOT EXISTS state (id PRIMARY KEY, value)")
         row = self.database.execute("SELECT value FROM state").fetchone()
         return row and json.loads(row[0])
@@ -88,6 +91,10 @@ class Sqlite(Threaded):
     def write(self, state):
         with self.database:
             self.database.execute("REPLACE INTO state VALUES (1, ?)", [json.dumps(state)])
+
+
+class DefaultSqlite(Sqlite):
+    synchronous = "FULL"
 
 
 class UnsyncedSqlite(Sqlite):
