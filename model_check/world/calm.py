@@ -19,7 +19,7 @@ from model_check.findings.consequence import CLIENT_ANSWERS
 from model_check.findings.stall import PROGRESS
 from model_check.world.harness import Harness
 from model_check.world.judges.messages import doubted_rules
-from model_check.world.judges.notes import StateNote, notes_of, read_notes
+from model_check.world.judges.notes import StateNote, WorldNote, notes_of, read_notes
 from model_check.world.judges.run import JudgedRun, judge_run
 from model_check.world.runner.activity import naming_long_runs
 from model_check.world.runner.process import RunSpec
@@ -66,6 +66,10 @@ def calibrated(
         for seed in range(CALM_RUNS):
             show(f"{seed} of {CALM_RUNS} runs without faults")
             run = _calm_run(harness, options, Path(name), seed)
+            if seed == 0 and run.world.has_unsynced_files and not _failures(run):
+                harness = replace(harness, log_files=log_files(harness, options, Path(name)))
+                # Without its logs, the Raft may store nothing, and so play other scenes.
+                run = _calm_run(harness, options, Path(name)) if harness.log_files else run
             scenes = max(scenes, run.world.scenes, key=round_length)
             checks = checks | run.world.checks
             if _failures(run):
@@ -88,6 +92,20 @@ def calibrated(
         f"even without faults they seem to break {common[0].rule}: {common[0].summary}",
         scenes,
     )
+
+
+def log_files(harness: Harness, options: Mapping[str, str], directory: Path) -> tuple[str, ...]:
+    """Return the forms of the files that servers write, and that none syncs, moves or reads, not
+    even after all have restarted. That run is not judged: the Raft may be meant to live in memory.
+    """
+    settings = {"OUTPUT": 0, "CONTROL": "read-back"}
+    spec = RunSpec(seed=0, is_calm=True)
+    try:
+        ended = start_run(harness, spec, directory, options, None, settings)
+    except RefusedSettings:  # a search with restarts shows that
+        return ()
+    world = next(notes_of(WorldNote, read_notes(ended.noted)), WorldNote())
+    return tuple(world.write_only or ())
 
 
 def long_value_doubt(harness: Harness, options: Mapping[str, str], directory: Path) -> str | None:

@@ -70,8 +70,10 @@ class Harness:
     finding."""
     date: datetime = field(default_factory=coming_date)
     """The servers' date at the start of each run."""
-    disk_model: Literal[1, 2, 3] = 3
-    """1 for the disk of 0.7.0, and 2 for that of 0.8.0, on which their saved runs are repeated."""
+    disk_model: Literal[1, 2, 3, 4] = 4
+    """1, 2 and 3 are the disks of 0.7.0, 0.8.0 and 0.9.0, on which their saved runs repeat."""
+    log_files: tuple[str, ...] = ()
+    """The forms of the files that servers write and never read back, such as ``server-#.log``."""
     base_adapter: tuple[str, ...] = ()
     """The command on which the servers of an upgrade start; by default, the same adapter."""
     base_revision: str = ""

@@ -186,6 +186,7 @@ def start_run(
             "CONTROL": variables.get("CONTROL", ""),
             "DATE": round(harness.date.timestamp() * 1e6),
             "DISK_MODEL": harness.disk_model,
+            "LOG_FILES": msgspec.json.encode(harness.log_files).decode(),
             "BASE": msgspec.json.encode(harness.base_adapter).decode() * bool(harness.base_adapter),
         }
     file = work_directory / f"{spec.name}.schedule"

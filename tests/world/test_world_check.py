@@ -461,6 +461,13 @@ def test_an_unsynced_write_is_told_only_if_power_losses_are_on(advice, world, an
     assert ("had not synced" in answer(1, CONFORM)) == (not advice)
 
 
+@pytest.mark.parametrize("sqlite", [False, True])
+def test_a_loss_in_a_database_of_sqlite_names_the_settings(world, answer, sqlite):
+    loss = {"file": "db-journal", "form": "db-journal", "change": "remove", "sqlite": sqlite}
+    world(forgetting().note("loss", server=1, life=1, at=0, **loss).given())
+    assert ("synchronous = EXTRA, or journal_mode = WAL" in flat(answer(1, CONFORM))) == sqlite
+
+
 def test_a_long_story_of_a_double_vote_keeps_both_votes(world, answer):
     script = two_votes()
     script.records = [it | {"t": 1000 * (it not in led().records)} for it in script.records]

@@ -64,11 +64,15 @@ class SavedRun(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     date: Annotated[datetime, Meta(tz=True)] = FIRST_DATE
     """The servers' date at the start. A check picks one up to 4 hours ahead, so that a certificate
     made today is valid."""
-    disk_model: Literal[1, 2, 3] = 1
-    """3 for the present model of power losses. In 2, that of 0.8.0, a kill makes all writes
-    durable, a rename or removal needs a sync only with the fault ``ReorderedWrites``, and each
-    ``gettimeofday`` stops a program. In 1, that of 0.7.0, that fault can also lose a new file that
-    was synced, unless its directory was synced too."""
+    disk_model: Literal[1, 2, 3, 4] = 1
+    """4 for the present model of the disk. In 3, that of 0.9.0, SQLite's default commit is durable,
+    and faults spare a file whose text looks like a logger's. In 2, that of 0.8.0, a kill also makes
+    all writes durable, a rename or removal needs a sync only with the fault ``ReorderedWrites``,
+    and each ``gettimeofday`` stops a program. In 1, that of 0.7.0, that fault can also lose a new
+    file that was synced, unless its directory was synced too."""
+    log_files: Sequence[str] = ()
+    """The files that the servers wrote and never read back, with ``#`` for numbers. Most faults
+    pass over them."""
     base: str | UnsetType = UNSET
     """For a rolling upgrade, the commit or the directory on which the servers start. A replay
     builds that code, so name another if it is gone."""
@@ -111,6 +115,7 @@ class SavedRun(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
             doubted=frozenset(self.unchecked),
             date=self.date,
             disk_model=self.disk_model,
+            log_files=tuple(self.log_files),
         )
 
     def is_shown_by(self, run: HarnessRun) -> bool:
@@ -184,6 +189,7 @@ def _text(
         unchecked=sorted(harness.doubted),
         date=harness.date,
         disk_model=harness.disk_model,
+        log_files=harness.log_files,
         base=harness.base_revision if harness.upgrades(run.seed) else UNSET,
         settings=schedule.settings,
         end=schedule.end,

@@ -144,6 +144,9 @@ class WorldNote(Note, kw_only=True):
     """The number of writes that items of the kind ``load`` have made."""
     disk_faults: list[str] | None = None
     """The names of the adapter's faults; see `model_check.raft.disk_faults`."""
+    write_only: list[str] | None = None
+    """The forms of the files that are written and never synced. In the control run ``read-back``,
+    no server has read or moved them either."""
 
     @property
     def allows_power_losses(self) -> bool:
@@ -241,6 +244,8 @@ class LossNote(ServerNote, kw_only=True):
     """The number of unsynced bytes that are lost."""
     change: Literal["", "create", "rename", "remove"] = ""
     """The call on the file's name that is undone instead."""
+    sqlite: bool = False
+    """Whether the file is a database of SQLite, or its journal."""
 
 
 class LogChange(Struct, gc=False):

@@ -135,6 +135,8 @@ class WorldRun:
     deviations: frozenset[str] = frozenset()
     doubted: Sequence[RunFinding] = ()
     """The violations that are no findings, since they rest on samples which may be inexact."""
+    has_unsynced_files: bool = False
+    """Whether some kind of file is written and never synced, as a logger's is."""
     has_cut_value: bool = False
     """Whether a read has returned a value with only a part of its padding."""
     has_unjudged_gap: bool = False
@@ -310,6 +312,7 @@ class _Judges:
             wire_obstacle=self._messages.obstacle,
             deviations=self._messages.deviations,
             doubted=self._doubted,
+            has_unsynced_files=bool(world.write_only),
             has_cut_value=world.has_cut_value,
             has_unjudged_gap=self._applied.has_unjudged_gap,
             skips_repetitions=self._skips_repetitions,

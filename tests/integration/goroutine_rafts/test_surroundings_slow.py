@@ -90,7 +90,7 @@ def test_bolt_loses_its_database_only_under_bare_posix_which_the_finding_names(c
     # In the runs of 0.7.0, ReorderedWrites has meant bare POSIX.
     edit(ADAPTER, "BarePOSIX: true, ", "")
     assert run(["conform", "replay", "run.json"]) != 1
-    edit("run.json", ' "disk_model": 3,\n', "")
+    edit("run.json", ' "disk_model": 4,\n', "")
     capsys.readouterr()
     assert run(["conform", "replay", "run.json"]) == 1
     assert "assumes bare POSIX" in said(capsys)

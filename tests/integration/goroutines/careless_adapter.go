@@ -24,7 +24,31 @@ func main() {
 	if is("declares-no-snapshots") {
 		config.Without = goroutines.Snapshots
 	}
+	if is("write-errors") {
+		config.DiskFaults = goroutines.WriteErrors
+	}
 	goroutines.Main(config, start)
+}
+
+// keepNotes writes the same text to some files, and syncs none. The server reads back only the notes.
+func keepNotes(s *goroutines.Server) {
+	text := []byte("12:00:00 INFO still here\n")
+	open := func(name string) *os.File {
+		file, _ := os.OpenFile(s.Dir+"/"+name, os.O_RDWR|os.O_CREATE|os.O_APPEND, 0o600)
+		return file
+	}
+	files := []*os.File{open("state.bin")}
+	if is("notes") {
+		if files = append(files, open("notes.log")); s.Life > 1 {
+			files[1].ReadAt(make([]byte, 1), 0)
+		}
+	}
+	for {
+		time.Sleep(50 * time.Millisecond)
+		for _, file := range files {
+			file.Write(text)
+		}
+	}
 }
 
 func start(s *goroutines.Server) (raft goroutines.Raft, err error) {
@@ -36,6 +60,9 @@ func start(s *goroutines.Server) (raft goroutines.Raft, err error) {
 			panicAndRecover(s)
 		}
 	})
+	if is("logs") {
+		go keepNotes(s)
+	}
 	if is("threshold") && s.SnapshotThreshold() < 2 {
 		panic("no threshold")
 	}

@@ -4,6 +4,7 @@ Each check here has only two random runs, so the scenes and the controls decide 
 """
 
 import json
+import re
 import shutil
 from dataclasses import replace
 from pathlib import Path
@@ -14,6 +15,9 @@ from model_check.building.target import CommandTarget
 from model_check.cli.main import run
 from model_check.cli.options.library import LibraryOptions
 from model_check.world import search
+from model_check.world.calm import calibrated
+from model_check.world.judges.notes import RunSchedule
+from model_check.world.runs import RunManner, run_and_check
 from model_check.world.scenes import scene_of
 from tests.support.edits import edits_in
 from tests.support.go_world import WorldBuilder
@@ -104,12 +108,34 @@ def test_glue_that_hides_the_damage_of_a_control_earns_no_pass(check, case, miss
         ("commits-alone propose", "no run tests progress"),
         ("commits-alone propose", "even without faults they seem to break COMMIT-QUORUM"),
         ("in-memory state read", "add Restarts to Config.Without"),
+        ("in-memory state read logs", "add Restarts to Config.Without"),
     ],
 )
 def test_a_guess_costs_the_pass(check, case, reason):
     report = check(case)
     assert report["verdict"] == "inconclusive"
     assert reason in " ".join(report["doubts"])
+
+
+def test_a_logger_is_known_by_what_is_read_back(harness, tmp_path, monkeypatch):
+    monkeypatch.setenv("CASE", "in-memory logs notes write-errors")
+    logs = calibrated(harness, {}, lambda _: None).harness.log_files
+    assert logs == ("state.bin",)
+
+    def failed_files(**fields):
+        """Return, for some seeds, the file that a single failing write hits."""
+        item = {"at": 10**9, "kind": "write-error", "servers": [1], "lasts": 10**9}
+        manner = RunManner(RunSchedule(2 * 10**9, (item,)), is_detailed=True)
+        found = set()
+        for seed in range(24):
+            run = run_and_check(replace(harness, **fields), seed, tmp_path, frozenset(), {}, manner)
+            found.update(re.findall(r"a write to ([\w.]+)", str(run.world.events)))
+            if len(found) > 1 or "disk_model" in fields:
+                break
+        return found
+
+    assert failed_files(log_files=logs) == {"notes.log", "state.bin"}  # the latter only rarely
+    assert failed_files(disk_model=3) == set()
 
 
 def test_a_pass_names_the_limits_that_were_varied(check, monkeypatch, capsys):

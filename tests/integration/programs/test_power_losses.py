@@ -2,6 +2,7 @@
 
 import json
 import re
+from dataclasses import replace
 
 import pytest
 
@@ -79,7 +80,8 @@ database = sqlite3.connect("/tmp/db", isolation_level=None)
 database.execute("create table if not exists t(x)")
 if rows := database.execute("select x from t").fetchall():
     sys.exit(print("kept", rows[-1][0]))
-database.execute("pragma journal_mode = {}")
+database.executescript("pragma journal_mode = {}")
+database.execute("pragma synchronous = extra")
 database.execute("insert into t values ('old')")
 database.execute("pragma synchronous = {}")
 database.execute("insert into t values ('new')")
@@ -91,7 +93,11 @@ time.sleep(10)
 @pytest.mark.parametrize(
     ("journal_mode", "synchronous", "kept"),
     [
-        ("delete", "full", "new"),
+        ("delete", "extra", "new"),
+        ("delete", "full", "old"),
+        ("delete; pragma locking_mode = exclusive", "full", "new"),
+        ("persist", "normal", "new"),
+        ("truncate", "full", "new"),
         ("delete", "off", "old"),
         ("truncate", "normal", "old"),
         ("wal", "full", "new"),
@@ -99,7 +105,18 @@ time.sleep(10)
     ],
 )
 def test_sqlite_keeps_what_its_settings_promise(harness, tmp_path, journal_mode, synchronous, kept):
+    found, losses = kept_by_sqlite(harness, tmp_path, journal_mode, synchronous)
+    assert found == ["running", kept]
+    assert any(loss.sqlite for loss in losses) or kept == "new"
+
+
+def test_a_run_of_0_9_0_keeps_the_default_commit_of_sqlite(harness, tmp_path):
+    found, _ = kept_by_sqlite(replace(harness, disk_model=3), tmp_path, "delete", "full")
+    assert found == ["running", "new"]
+
+
+def kept_by_sqlite(harness, directory, journal_mode, synchronous):
     options = {"command": json.dumps(python(SQLITE.format(journal_mode, synchronous)))}
     manner = RunManner(POWER_LOSS, is_detailed=True)
-    run = run_and_check(harness, 0, tmp_path, frozenset(), options, manner)
-    assert re.findall(r"kept (\w+)", run.files["harness"].read_text()) == ["running", kept]
+    run = run_and_check(harness, 0, directory, frozenset(), options, manner)
+    return re.findall(r"kept (\w+)", run.files["harness"].read_text()), run.world.losses

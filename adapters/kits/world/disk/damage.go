@@ -10,7 +10,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"syscall"
 )
 
@@ -30,9 +29,10 @@ func (d *Disk) TearRecord(seed uint64) (losses Losses, err error) {
 		}
 		size := live.size()
 		from, to := synced.dataEnd(h.Kept), live.dataEnd(size)
+		head := func() []byte { return live.head(min(to, sector*8)) }
 		// Only one file is torn. It must hold state, have an append of two bytes or more, and
 		// neither have replaced another by a rename nor have had a failed sync.
-		if isTorn || h.IsAtomic || h.HasDropped || to-from < 2 || !isStore(name, live.head(min(to, sector*8))) {
+		if isTorn || h.IsAtomic || h.HasDropped || to-from < 2 || !d.mayDamage(seed, name, head) {
 			return Loss{}
 		}
 		cut := from + 1 + random.Int64N(to-from-1)
@@ -64,7 +64,8 @@ func (d *Disk) Corrupt(seed uint64, text string) (words string, err error) {
 	var all []candidate
 	check(d.walk(func(path, name string, info os.FileInfo) error {
 		editing(path, info, func(live content) {
-			if data := live.head(live.dataEnd(min(live.size(), mostSearched))); len(data) > 1 && isStore(name, data) {
+			data := live.head(live.dataEnd(min(live.size(), mostSearched)))
+			if len(data) > 1 && d.mayDamage(seed, name, func() []byte { return data }) {
 				all = append(all, candidate{path, name, info, data[:len(data)-1]})
 			}
 		})
@@ -95,11 +96,6 @@ func (d *Disk) Corrupt(seed uint64, text string) (words string, err error) {
 	}
 	editing(chosen.path, chosen.info, func(live content) { live.write(make([]byte, to-from), int64(from)) })
 	return fmt.Sprintf("bad bytes at offset %d of %d in %s%s", from, chosen.info.Size(), chosen.name, words), nil
-}
-
-// isStore returns whether a file with this beginning may hold a server's state.
-func isStore(name string, head []byte) bool {
-	return !strings.HasSuffix(name, ".pid") && !isLogLine(head[:bytes.IndexByte(head, '\n')+1])
 }
 
 // editing opens a file for the world, and afterwards restores its mode and its time.

@@ -20,7 +20,6 @@ import (
 	"io"
 	"maps"
 	"slices"
-	"strings"
 	"syscall"
 
 	"raftref/goroutines/wall"
@@ -30,6 +29,8 @@ import (
 type descriptor struct {
 	path      string
 	isPrivate bool
+	// isRead is set once the world has been told of a read.
+	isRead bool
 	// file is nil unless the descriptor can write a private regular file.
 	file  *file
 	flags int
@@ -124,6 +125,7 @@ func (d *descriptor) isStillOpen(c wall.Call) bool { return descriptors[c.Descri
 // open by themselves, give bytes from the run's seed, so that the run can be repeated.
 func read(c wall.Call, d *descriptor) (uintptr, syscall.Errno) {
 	if d.path != "/dev/urandom" && d.path != "/dev/random" {
+		d.reportRead(c.Descriptor())
 		if errno := d.failRead(&c); errno != 0 {
 			return 0, errno
 		}
@@ -189,14 +191,12 @@ func (d *descriptor) writtenSpan(c wall.Call, count int64) span {
 }
 
 // classifyWrite finds out whether the server stores any state, and tells the world the first time.
-// A logger's output, a pid file and what is written during the start are no sign of that.
+// A logger's output and what is written during the start are no sign of that.
 func (d *descriptor) classifyWrite(written span) {
 	if stores || d.file.isLog {
 		return
 	}
-	first := buffer[:min(int(written.to-written.from), len(buffer))]
-	d.file.live.read(first, written.from)
-	d.file.isLog = isLogLine(first) || strings.HasSuffix(d.path, ".pid")
+	d.file.isLog = settings.IsThirdModel && d.looksLikeLog(written)
 	if !d.file.isLog && !IsStarting {
 		noteStore()
 	}

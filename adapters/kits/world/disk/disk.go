@@ -43,6 +43,11 @@ type Settings struct {
 	// ReordersNames makes a name durable only by a sync of its file or its directory, and not with a later
 	// change. With IsBarePOSIX, only the directory counts.
 	ReordersNames, IsBarePOSIX bool
+	// LogFiles has the forms of a logger's files. ReportsUses asks for the evidence on that; see logs.go.
+	LogFiles    []string `json:",omitempty"`
+	ReportsUses bool     `json:",omitempty"`
+	// IsThirdModel repeats the runs that 0.9.0 and earlier releases have saved; see thirdmodel.go.
+	IsThirdModel bool `json:",omitempty"`
 	// IsLenient repeats the runs that 0.7.0 and 0.8.0 have saved: a kill makes all durable, a directory
 	// needs no sync, and without ReordersNames no name does.
 	IsLenient bool
@@ -69,7 +74,7 @@ const (
 )
 
 // These begin a server's messages that are no Change.
-const failedMark, asksMark, callMark = 0xff, 0xfe, 0xfd
+const failedMark, asksMark, callMark, useMark = 0xff, 0xfe, 0xfd, 0xfc
 
 // A Change is a step of a server's work on its files. At least a microsecond passes before the
 // goroutine goes on, so the world can crash the server right there.
@@ -112,6 +117,9 @@ type Disk struct {
 	faults       int // so far
 	// written tells for each file that has been written whether it holds state.
 	written map[string]bool
+	// synced has the paths that any life has synced, and used those that it has reported by reportUse.
+	synced map[string]bool
+	used   []string
 	// hasDropped is set if a sync has failed in this life.
 	hasDropped bool
 	inherits   bool
@@ -130,7 +138,7 @@ func New(name string) (*Disk, error) {
 	for _, dir := range []string{filesDir + Dir, filesDir + temporaryDir, filesDir + homeDir, syncedDir} {
 		err = errors.Join(err, os.MkdirAll(filepath.Join(root, dir), 0o700))
 	}
-	return &Disk{name: name, root: root, control: control{WorkingDir: workingDir}, written: map[string]bool{}}, err
+	return &Disk{name: name, root: root, control: control{WorkingDir: workingDir}, written: map[string]bool{}, synced: map[string]bool{}}, err
 }
 
 // Remove deletes the disk.
@@ -197,8 +205,11 @@ func (d *Disk) walk(visit func(path, name string, info os.FileInfo) error) error
 	})
 }
 
-func (d *Disk) shortened(path string) string {
-	return strings.TrimPrefix(strings.TrimPrefix(path, Dir+"/"), d.control.WorkingDir+"/")
+func (d *Disk) shortened(path string) string { return d.control.shortened(path) }
+
+// shortened returns the name of a file: its path from the directory for data, or from the working directory.
+func (c *control) shortened(path string) string {
+	return strings.TrimPrefix(strings.TrimPrefix(path, Dir+"/"), c.WorkingDir+"/")
 }
 
 // receive takes a server's message. An empty one says that it stores something.
@@ -210,6 +221,8 @@ func (d *Disk) receive(data []byte) {
 		d.asks = true
 	case data[0] == callMark:
 		OnCall(d.name, data[1:])
+	case data[0] == useMark:
+		d.used = append(d.used, string(data[1:]))
 	case data[0] == failedMark:
 		d.receiveFailure(data[1:])
 	default:
@@ -222,6 +235,9 @@ func (d *Disk) receiveChange(data []byte) {
 	kind, path := Kind(data[0]), string(data[6:])
 	if (d.isWatched || kind == Paused) && d.OnChange != nil {
 		d.OnChange(Change{kind, d.shortened(path), data[1] != 0, binary.NativeEndian.Uint32(data[2:])})
+	}
+	if kind == Sync {
+		d.synced[path] = true
 	}
 	if d.OnStore != nil && d.changesState(kind, path) {
 		d.OnStore()

@@ -225,14 +225,13 @@ func (d *descriptor) failTransfer(c *wall.Call, calls Calls, what string, bytes 
 	return 0
 }
 
-// failWrite is failTransfer for a write. It spares the lines of a logger, which would use up the fault.
+// failWrite is failTransfer for a write. It mostly spares a logger's files; see logs.go.
 func (d *descriptor) failWrite(c *wall.Call) syscall.Errno {
 	var data []byte
 	if c.Trap == syscall.SYS_WRITE || c.Trap == syscall.SYS_PWRITE64 {
 		data = c.Buffer()
 	}
-	// A file counts as a logger's by its first write, or by this one if it was never synced.
-	if d.nextErrors[Writes] == 0 && (!mayFail(Writes) || c.Args[countAt] == 0 || d.file.isLog || !d.file.isSynced && isLogLine(data)) {
+	if d.nextErrors[Writes] == 0 && (!mayFail(Writes) || c.Args[countAt] == 0 || d.file.sparesWrite(data)) {
 		return 0
 	}
 	return d.failTransfer(c, Writes, "a write to", int64(len(data)))

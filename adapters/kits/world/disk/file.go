@@ -30,7 +30,7 @@ type file struct {
 	isMapped bool
 	// isNew says that it has never been synced.
 	isNew bool
-	// isLog says that its first write was a logger's, and so no stored state, unless it isSynced.
+	// isLog says that it is a logger's, and so no stored state; see logs.go. A sync ends that.
 	isLog, isSynced bool
 	// failedAt is the value of failedSyncs after its last sync that has dropped data.
 	failedAt int
@@ -193,7 +193,7 @@ func (f *file) drop() {
 // sync makes some pages durable, and takes the time for that. As on Linux, each descriptor learns once
 // of dropped data.
 func (f *file) sync(d *descriptor, pages span) syscall.Errno {
-	if !f.isSynced && f.live.size() > 0 { // a file that is synced holds state, whatever it looks like
+	if !f.isSynced && f.live.size() > 0 { // a file that is synced holds state
 		f.isLog, f.isSynced = false, true
 		noteStore()
 	}

@@ -54,7 +54,7 @@ func (d *Disk) Kill() (err error) {
 				parts = append(parts, [2]int64{min(size, synced.size()), size})
 			}
 			needed, inherited = append(needed, syncedPath(inode)), append(inherited, inheritance{inode, h, parts})
-			d.inherits = d.inherits || isStore(name, live.head(min(size, sector*8)))
+			d.inherits = d.inherits || d.holdsState(name, func() []byte { return live.head(min(size, sector*8)) })
 		})
 		return nil
 	}

@@ -32,6 +32,9 @@ func interceptMappings() {
 func mmap(c wall.Call) (uintptr, syscall.Errno) {
 	length, protection, flags, fd, offset := c.Args[1], c.Int(2), c.Int(3), c.Int(4), int64(c.Args[5])
 	address, errno := c.Kernel()
+	if d := descriptors[fd]; d != nil {
+		d.reportRead(fd)
+	}
 	if d := descriptors[fd]; errno == 0 && d != nil && d.file != nil && flags&syscall.MAP_SHARED != 0 {
 		noteStore()
 		d.file.users++

@@ -140,19 +140,12 @@ func (c *nameChange) end(isMade bool) {
 		c.release()
 	default:
 		c.Inode = c.file()
-		c.isDurable = c.isDurable || c.commitsDatabase()
+		c.isDurable = c.isDurable || settings.IsThirdModel && c.commitsDatabase()
 		if unsyncedNames = append(unsyncedNames, c); len(unsyncedNames) > mostUnsyncedNames {
 			unsyncedNames[0].isDurable = true
 		}
 		keepNames(func(other *nameChange) bool { return other.isDurable })
 	}
-}
-
-// commitsDatabase returns whether the change is the removal by which SQLite commits with its default
-// settings. SQLite does not sync it, but the model takes that commit as durable in every kit.
-func (c *nameChange) commitsDatabase() bool {
-	database, isJournal := strings.CutSuffix(c.Names[0], "-journal")
-	return isJournal && c.Kind == Remove && !settings.ReordersNames && inodeOf(private(database)) != 0
 }
 
 // durableIfLenient marks a change that the earlier models never undo, and returns it.

@@ -142,6 +142,7 @@ func open(c wall.Call, name string) (uintptr, syscall.Errno) {
 	if isRegular(number) {
 		d.file = track(number, isCreated)
 		defer d.file.release()
+		d.file.isLog = d.file.isLog || !d.file.isSynced && settings.isLogFile(name)
 	}
 	setDescriptor(number, d)
 	if isCreated {
@@ -177,6 +178,7 @@ func openUntracked(c wall.Call, name string) (uintptr, syscall.Errno) {
 	number, errno := c.Kernel()
 	if errno == 0 && name != probesFile {
 		setDescriptor(int(number), &descriptor{path: name, isPrivate: located != name, knownFailures: failedSyncs})
+		descriptors[int(number)].reportRead(int(number))
 		if located == name && isRegular(int(number)) {
 			noteRead(name, status(int(number)).Size)
 		}
@@ -288,6 +290,7 @@ func rename(c wall.Call, name string) (uintptr, syscall.Errno) {
 		}
 	}
 	reportCall("move", target, name)
+	reportUse(name)
 	changed(Change{Kind: Rename, File: target})
 	return 0, 0
 }
@@ -300,6 +303,7 @@ func hardLink(c wall.Call, name string) (uintptr, syscall.Errno) {
 	pause()
 	firstAt.set(&c, toChange(name))
 	thirdAt.set(&c, toCreate(target))
+	reportUse(name)
 	return created(c, target)
 }
 

@@ -34,6 +34,8 @@ type Loss struct {
 	NeedsBarePOSIX bool
 	// WasInMemory says that the whole file is lost, since its file system has no disk.
 	WasInMemory bool
+	// IsSQLite says that the file is a database of SQLite, or its journal. That only selects advice.
+	IsSQLite bool
 }
 
 // Losses are the losses of one disk.
@@ -82,8 +84,24 @@ func (d *Disk) PowerLoss(seed uint64, isSpared func(name string) bool) (losses L
 		live.write(data, 0)
 		return Loss{}
 	})...)
+	check(d.markSQLite(losses))
 	losses = append(losses, d.loseMemory(isSpared)...)
 	return losses, d.KeepAll()
+}
+
+// markSQLite sets IsSQLite of the losses, by the header of each database.
+func (d *Disk) markSQLite(losses Losses) error {
+	const header = "SQLite format 3\x00"
+	return d.walk(func(path, name string, info os.FileInfo) error {
+		for i, loss := range losses {
+			if slices.Contains([]string{name, name + "-journal", name + "-wal"}, loss.File) && info.Size() >= int64(len(header)) {
+				editing(path, info, func(live content) {
+					losses[i].IsSQLite = loss.IsSQLite || string(live.head(int64(len(header)))) == header
+				})
+			}
+		}
+		return nil
+	})
 }
 
 // loseMemory removes the files in /dev/shm, which no sync makes durable. Those of a project that

@@ -6,7 +6,6 @@
 package disk
 
 import (
-	"bytes"
 	"encoding/json"
 	"math/rand/v2"
 	"syscall"
@@ -86,22 +85,6 @@ func noteStore() {
 		stores = true
 		link.Send(link.Disk, nil)
 	}
-}
-
-// isLogLine returns whether the first write of a file is a logger's: a line of text with a time of
-// day, or JSON with a level.
-func isLogLine(data []byte) bool {
-	isBinary := bytes.ContainsFunc(data, func(r rune) bool { return r < '\t' })
-	if isBinary || !bytes.HasSuffix(data, []byte("\n")) || data[0] == '{' && !bytes.Contains(data, []byte(`"level"`)) {
-		return false
-	}
-	shape := bytes.Map(func(r rune) rune {
-		if '0' <= r && r <= '9' {
-			return '0'
-		}
-		return r
-	}, data)
-	return data[0] == '{' || bytes.Contains(shape, []byte("00:00:00"))
 }
 
 // pause lets the scheduler delay the goroutine before a change.

@@ -14,7 +14,7 @@ import (
 func (d *Disk) changesState(kind Kind, path string) bool {
 	isStored, wasWritten := d.written[path]
 	if kind == Write && !wasWritten {
-		isStored = isStore(path, d.headOf(path))
+		isStored = d.holdsState(path, func() []byte { return d.headOf(path) })
 		d.written[path] = isStored
 	}
 	return kind == Write && isStored || kind == Rename || kind == Sync && !wasWritten

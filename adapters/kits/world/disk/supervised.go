@@ -8,6 +8,13 @@ import (
 	"raftref/goroutines/wall"
 )
 
+// NoteRead records that a server may read the file of a descriptor by a memory map.
+func NoteRead(number int) {
+	if d := descriptors[number]; d != nil && settings.ReportsUses {
+		wall.Directly(func() { d.reportRead(number) })
+	}
+}
+
 // NoteMapping records that a program may change the file of a descriptor by a memory map.
 func NoteMapping(number int) {
 	if d := descriptors[number]; d != nil && d.file != nil {

@@ -85,6 +85,7 @@ func mmap(t *thread, a args) int64 {
 	if address >= 0 && a[2]&syscall.PROT_EXEC != 0 && strings.HasPrefix(path.Base(real.path), "libstdc++.so") {
 		t.patchRandomDevice(real.path, uint64(address)-a[5])
 	}
+	disk.NoteRead(int(real.number))
 	if address < 0 || a[3]&syscall.MAP_SHARED == 0 {
 		return address
 	}

@@ -18,6 +18,7 @@ const (
 	// These do no damage, but show how to read the adapter; see calm.py.
 	longValue = "long-value" // whether it takes a Value of longValueSize
 	retry     = "retry"      // whether it reports repeated commands that its state machine skips
+	readBack  = "read-back"  // which files its servers read after a restart; see logfiles.go
 )
 
 // longValueSize is above a length in one byte, as glue may use, and below the limits of any Raft.

@@ -259,7 +259,8 @@ func (w *world) start(s *server) {
 		Seed: seed, Sync: syncTime, Order: w.orderAt(s), ReordersNames: w.DiskFaults&protocol.ReorderedWrites != 0,
 		// DISK_MODEL selects the disk of an older release, for the runs that it has saved.
 		IsBarePOSIX: w.BarePOSIX, IsFirstModel: steering.Number("DISK_MODEL") == 1,
-		IsLenient: isOldRun(),
+		IsLenient: isOldRun(), IsThirdModel: isOldRun() || steering.Number("DISK_MODEL") == 3,
+		LogFiles: logFiles(), ReportsUses: control() == readBack,
 	})
 	steering.Record("up", fmt.Sprintf(`"server":%d,"life":%d,"voter":%t,"async_disk":true,"stored_until":%d`,
 		s.id, w.starts, slices.Contains(w.Members, s.id), s.storedUntil))
@@ -322,7 +323,7 @@ func (w *world) stop(s *server, event string) {
 	if event == power || event == tornRecord {
 		w.network.PowerOff(s.id)
 		// While a run is shortened, w.spared names the kinds of files that stay whole.
-		take(s.disk.PowerLoss(seed, func(name string) bool { return slices.Contains(w.spared, formOf(name)) }))
+		take(s.disk.PowerLoss(seed, func(name string) bool { return slices.Contains(w.spared, disk.FormOf(name)) }))
 	} else {
 		w.network.Kill(s.id)
 		take(s.disk.Evict())
@@ -334,8 +335,8 @@ func (w *world) stop(s *server, event string) {
 	}
 	for _, loss := range losses {
 		note("loss", object{
-			"server": s.id, "life": s.lives, "at": now(), "file": loss.File, "form": formOf(loss.File), "text": disk.Losses{loss}.String(),
-			"bytes": ifElse(loss.WasInMemory, 0, loss.Bytes), "change": loss.Call,
+			"server": s.id, "life": s.lives, "at": now(), "file": loss.File, "form": disk.FormOf(loss.File), "text": disk.Losses{loss}.String(),
+			"bytes": ifElse(loss.WasInMemory, 0, loss.Bytes), "change": loss.Call, "sqlite": loss.IsSQLite,
 		})
 	}
 	if len(losses) > 0 {

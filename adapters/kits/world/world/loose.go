@@ -6,8 +6,6 @@ package main
 
 import (
 	"cmp"
-	"path"
-	"regexp"
 	"time"
 
 	"raftref/goroutines/disk"
@@ -21,25 +19,18 @@ type aim struct {
 
 var (
 	// onStep takes each step on a file, and standIns has the servers that take the parts of others.
-	onStep   = func(*server, string) {}
-	standIns = map[int]*server{}
-	// variablePart matches a number, and a directory that may be named by one or at random.
-	variablePart = regexp.MustCompile(`^.*[0-9A-Z].*/|[0-9][0-9a-f]*`)
-	stepVerbs    = map[disk.Kind]string{
+	onStep    = func(*server, string) {}
+	standIns  = map[int]*server{}
+	stepVerbs = map[disk.Kind]string{
 		disk.Write: "written to ", disk.Truncate: "truncated ", disk.Create: "created ", disk.Remove: "removed ",
 		disk.Rename: "renamed a file to ", disk.Sync: "begun to sync ", disk.Synced: "synced ",
 	}
 )
 
-// formOf returns what a file's name shares with those of its kind, such as "snapshots/snap.#.tmp".
-func formOf(name string) string {
-	return variablePart.ReplaceAllString(path.Join(path.Base(path.Dir(name)), path.Base(name)), "#")
-}
-
 func (w *world) seeFileChange(s *server, change disk.Change) {
 	if verb := stepVerbs[change.Kind]; verb != "" {
 		s.lastChange, s.changedAt = change, now()
-		onStep(s, verb+formOf(change.File))
+		onStep(s, verb+disk.FormOf(change.File))
 	}
 	if change.Kind == disk.Create {
 		s.emptyFile, s.createdAt = change.File, now()
@@ -73,7 +64,7 @@ func (w *world) takeAim(it *item) object {
 		// A crash within a microsecond of a step on a file has interrupted that step.
 		if verb := stepVerbs[s.lastChange.Kind]; s.changedAt > max(0, now()-time.Microsecond) {
 			file = s.lastChange.File
-			found.Step, text = verb+formOf(file), "had just "+verb+file
+			found.Step, text = verb+disk.FormOf(file), "had just "+verb+file
 		}
 		// A file that is still empty says more than the sync of its directory, which may take a while.
 		if s.emptyFile != "" && now()-s.createdAt < w.unit/10 && (text == "" || s.lastChange.Kind >= disk.Sync) {

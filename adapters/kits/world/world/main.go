@@ -20,7 +20,8 @@
 //	SHORT_VALUES 1 if the adapter takes no Value with a padding
 //	SERVERS      the number of first members
 //	DATE         the servers' date at the start, in microseconds since 1970
-//	DISK_MODEL   1 for the disk of 0.7.0, and 2 for that of 0.8.0; see disk.Settings
+//	DISK_MODEL   1, 2 and 3 for the disks of 0.7.0, 0.8.0 and 0.9.0; see disk.Settings
+//	LOG_FILES    the forms of a logger's files, as a JSON list; see logfiles.go
 //	OPTIONS      a JSON object of texts, for the adapter
 //	SNAPSHOTS    1 if the Raft may take snapshots, for which some runs need many entries
 //	OUTPUT       0 drops what the servers print
@@ -51,6 +52,7 @@
 //	evidence.go  what shows that a scene has reached its goal, and why it has not
 //	settings.go  what holds for a whole run, such as the size of the cluster, and its limits.go
 //	disks.go     errors, damage and stops; diskaims.go, diskscenes.go and windows.go plan them
+//	logfiles.go  finds the files that no server reads back
 //	recovery.go  the fault-free phase, with reads.go, gone.go and leaks.go; traffic.go ends a costly one early
 //	work.go      the limits on work; activity.go tells what a long run is doing
 //	notes.go     the notes, with reach.go, sizes.go and advice.go; output.go has the servers' output, spectra.go their executed code, and waits.go their blocked threads

@@ -141,6 +141,7 @@ func (w *world) noteWorld() {
 		"polls_states": w.IsProgram, "allows_snapshots": w.allows(protocol.Snapshots),
 		"scenes": w.playableWays(), "goals": w.shownGoals(), "missed": w.whyMissed(), "settings": w.settings, "sizes": w.sizes,
 		"at_least_once": w.AtLeastOnce, "ignores_messages": w.IgnoreMessages, "doubts_states": w.DoubtsStates,
+		"write_only": w.writeOnlyFiles(),
 	})
 }
 

@@ -78,6 +78,9 @@ func (w *world) plan() {
 		w.runFor(w.unit)
 	case control() == retry:
 		p.play(sceneNamed(lostReplyScene), bothLoseReplies)
+	case control() == readBack:
+		p.perform((*planner).readFilesBack)
+		w.finish()
 	case control() == amnesia:
 		p.perform((*planner).forgetAll)
 	case control() == secondVote:

@@ -121,7 +121,7 @@ func (p *planner) interruptSnapshots() {
 	// The first round only learns the steps of a plain write. The kinds below Sync change a file.
 	isLearning := true
 	p.onWatched = func(s *server, change disk.Change) {
-		step := stepVerbs[change.Kind] + formOf(change.File)
+		step := stepVerbs[change.Kind] + disk.FormOf(change.File)
 		if change.Kind < disk.Sync && s.isReady() && struck == nil && !seen[step] {
 			if seen[step] = true; !isLearning {
 				struck = s
@@ -160,7 +160,7 @@ func (p *planner) interruptSnapshots() {
 func (p *planner) interruptDeletions(s *server, work func()) {
 	seen := map[string]bool{}
 	p.onWatched = func(other *server, change disk.Change) {
-		step := stepVerbs[change.Kind] + formOf(change.File)
+		step := stepVerbs[change.Kind] + disk.FormOf(change.File)
 		if other == s && s.isReady() && (change.Kind == disk.Truncate || change.Kind == disk.Remove) && !seen[step] {
 			seen[step] = true
 			p.stage(item{Kind: kill, Servers: ids(s), Lasts: p.w.unit / 10})

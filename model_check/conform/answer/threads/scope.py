@@ -25,6 +25,10 @@ from model_check.world.search import ThreadedResult
 _SOURCES_OF_DIFFERENCE = (
     "Look for the use of a pointer's address, a process id, a path, or a file that outlasts a run"
 )
+_SYNC_SQLITE = (
+    "a power loss can undo a commit of SQLite, even with its default settings: set PRAGMA "
+    "synchronous = EXTRA, or journal_mode = WAL with synchronous = FULL"
+)
 _REORDERED = "reordered_writes", "reordered_completions"
 """The disk faults that need no moment of their own. The kit always has the second."""
 
@@ -110,6 +114,9 @@ def scope_caveats(outcome: ThreadedOutcome) -> Iterator[Row]:
         advice = work.result.search.harness.worded(Advice("see-bare-posix"))
         lost = "bare POSIX: a synced file has lost its name"
         yield "assumes", f"{lost}, which ext4 and XFS keep; {advice}"
+    worlds = (cause.worst.run.world for cause in outcome.causes)
+    if any(loss.sqlite for world in worlds if world for loss in world.losses):
+        yield "hint", _SYNC_SQLITE
     if scope.deviations:
         behaviours = "; ".join(sorted({ALLOWED[name] for name in scope.deviations}))
         yield "allowed", f"as harmless, but not by --profile strict: {behaviours}"
