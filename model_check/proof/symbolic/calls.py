@@ -107,6 +107,13 @@ def _replacement(function: Any) -> Any:
     return _of_library(function)
 
 
+def require_followed(kind: Any) -> Any:
+    """A class that is about to get an object, but not by a call in rewritten code."""
+    if type(maker := callee(kind)) is RefusedCall:
+        RUN.refuse(maker.what, maker.remedy)
+    return kind
+
+
 def class_of(value: Any) -> Any:
     """The attribute ``__class__``, which a class of the user's may define."""
     kind = library.models()[type](value)
@@ -172,8 +179,7 @@ def _takes(function: Any, *keywords: str) -> bool:
 
 def _replaced(thing: Any, /, **changes: Any) -> Any:
     """`dataclasses.replace`, which calls the class of an object."""
-    if type(maker := callee(type(thing))) is RefusedCall:
-        RUN.refuse(maker.what, maker.remedy)
+    require_followed(type(thing))
     return real_call(dataclasses.replace, thing, **changes)
 
 
@@ -297,9 +303,7 @@ def _of_object(method: Any, owner: Any) -> Any:
 
 def _new(method: Any, kind: Any, /, *arguments: Any, **keywords: Any) -> Any:
     """Call a ``__new__`` that is written in C."""
-    if type(maker := callee(kind)) is RefusedCall:
-        RUN.refuse(maker.what, maker.remedy)
-    return _collecting(method, kind, *arguments, **keywords)
+    return _collecting(method, require_followed(kind), *arguments, **keywords)
 
 
 def _collecting(function: Any, /, *arguments: Any, **keywords: Any) -> Any:
@@ -340,6 +344,10 @@ def _cached(function: Any, /, *arguments: Any, **keywords: Any) -> Any:
 def _of_class(kind: type) -> Any:
     if type(kind) is EnumType:
         return partial(member_of, kind)
+    # The prover itself reads such attributes as ``__class__``, which must run no code.
+    is_disguised = any("__class__" in vars(it) and not is_of_library(it) for it in kind.__mro__)
+    if is_disguised or type(kind.__getattribute__) is FunctionType:
+        return refused(kind)
     if issubclass(kind, BaseException):
         if hasattr(kind, "__del__") or any(vars(it).get("__slots__") for it in kind.__mro__):
             return refused(kind)  # only the `args` and the `__dict__` of an exception are followed
@@ -350,11 +358,7 @@ def _of_class(kind: type) -> Any:
         return callee(dict)
     maker: object = type(kind).__call__
     is_made_plainly = maker is type.__call__ or is_rewritten(maker)
-    # The prover itself reads such attributes as ``__class__``, which must run no code.
-    is_read_plainly = type(kind.__getattribute__) is not FunctionType and not any(
-        "__class__" in vars(base) and not is_of_library(base) for base in kind.__mro__
-    )
-    if not (is_transparent(kind) and is_made_plainly and is_read_plainly):
+    if not (is_transparent(kind) and is_made_plainly):
         return refused(kind)
     prepare_class(kind)
     is_collecting = issubclass(kind, _COLLECTING) and not hasattr(kind, "_fields")

@@ -9,7 +9,13 @@ from types import FunctionType, SimpleNamespace
 from typing import Any
 
 from model_check.proof.symbolic.branches import Signal
-from model_check.proof.symbolic.calls import call_with_all, call_with_items, callee, class_of
+from model_check.proof.symbolic.calls import (
+    call_with_all,
+    call_with_items,
+    callee,
+    class_of,
+    require_followed,
+)
 from model_check.proof.symbolic.class_patterns import require_plain_patterns
 from model_check.proof.symbolic.classes import defined, is_rewritten, prepare_class
 from model_check.proof.symbolic.descriptions import ATOMS
@@ -97,6 +103,7 @@ __all__ = [
     "raised",
     "repeat",
     "require_context_manager",
+    "require_followed",
     "require_plain_patterns",
     "sequence",
     "spliced",

@@ -20,6 +20,7 @@ from model_check.proof.symbolic.execution import RUN, Interruption, note_traceba
 from model_check.proof.symbolic.iteration import Body, Generated, SymbolicRange, opened, range_of
 from model_check.proof.symbolic.keys import require_plain_elements, require_plain_keys
 from model_check.proof.symbolic.lists import SymbolicList
+from model_check.proof.symbolic.objects import is_value_kind
 from model_check.proof.symbolic.operations import is_imitation, is_stand_in, item
 from model_check.proof.symbolic.orders import refuse_order
 from model_check.proof.symbolic.own_operators import require_plain_operators
@@ -238,6 +239,9 @@ def as_real_set(values: Any, kind: type) -> Any:
         return None
     members = []
     for each in values.items:
+        if is_rewritten(type(each).__hash__) and not is_value_kind(type(each)):
+            # Python hashes each element before it computes the next, which may change it.
+            RUN.refuse("a set of mutable objects with their own `__hash__`", "Collect their ids.")
         members.append(each.decided() if type(each) is Number else each)
         if members[-1] is None and each is not None:
             return None

@@ -36,7 +36,7 @@ def refused(function: Any) -> RefusedCall:
     if isinstance(function, type) and issubclass(function, list | set | int | str | deque):
         remedy = "Let the class keep such a value in an attribute, instead of inheriting from it."
     elif isinstance(function, type) and issubclass(function, BaseException):
-        remedy = "Let the exception have no `__slots__` and no `__del__`."
+        remedy = "Let the exception have no `__slots__`, `__del__` or `__getattribute__`."
     elif getattr(sys.modules.get(module or ""), "__file__", None) in RUN.files:
         remedy = (
             "Let the class inherit only from plain classes, and have no `__del__`, "

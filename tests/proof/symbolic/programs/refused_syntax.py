@@ -56,6 +56,17 @@ class _Watched:
         return super().__getattribute__(name)
 
 
+class _Moving:
+    place = 0
+
+    def __hash__(self):
+        return self.place
+
+    def moved(self):
+        self.place += 1
+        return self
+
+
 class _Box[T]:
     pass
 
@@ -212,6 +223,15 @@ def factory_of_an_exception(a):
 
 def class_that_watches_its_attributes(a):
     return _Watched()  # refused
+
+
+def change_to_such_a_class(a):
+    _Base().__class__ = _Watched  # refused
+
+
+def member_that_a_later_one_changes(a):
+    moving = _Moving()
+    return len({moving.moved() for _ in (1, 2)})  # refused
 
 
 def class_with_type_arguments(a):
