@@ -4,13 +4,14 @@ raft-ref uses that to find the functions in a Raft under test, and to instrument
 source.
 
 A node's ``start_byte`` and ``end_byte`` are indexes into the parsed text, so ``text_of`` and edits
-need no conversion. Parsing never fails. Code that the grammar does not know, such as Go 1.26's
-``new(1)``, gives a node of the type ``ERROR``, and the code around it is parsed as usual.
+need no conversion. Parsing never fails. Code that the grammar does not know gives a node of the
+type ``ERROR``, which may hide the function or branch around it. So the newest syntax of Go and Java
+is first replaced by older syntax of the same length.
 """
 
 import re
 from collections.abc import Iterator
-from functools import cache, lru_cache
+from functools import cache, lru_cache, reduce
 from importlib import import_module
 from typing import TYPE_CHECKING
 
@@ -20,6 +21,23 @@ if TYPE_CHECKING:
 _GRAMMARS = {"go": "tree_sitter_go", "rs": "tree_sitter_rust", "java": "tree_sitter_java"}
 """The modules of the grammars, by the suffix of a file."""
 _NOT_ASCII = re.compile(r"[^\x00-\x7f]")
+_IN_BRACKETS = r"""\[(?:[^\[\]"`]|%s)*+\]"""
+_BRACKETS = reduce(lambda inner, _: _IN_BRACKETS % inner, range(8), "(?!)")
+_NEW_SYNTAX = {
+    "go": (
+        # The type parameters of a method, and the end of the name of ``new`` with a value.
+        rf"(?m)(?:^|;)[ \t]*func\s*\([^()]*\)\s*(?!map\b)\w+\s*({_BRACKETS})(?=\s*\()",
+        r"\bne(w)(?=\((?!\s*(?:\[|\*|<-|(?:map|chan|func|struct|interface)\b)))",
+    ),
+    "java": (
+        r"\bimport\s+(module)\s+\w",
+        r"\b(?:case|instanceof)\s+(final)\b",
+        # Further patterns of one case, and the package or outer class of a record pattern.
+        r"\bcase\s+[\w.<>?]+\s+_((?:\s*,\s*[\w.<>?]+\s+_\b)+)",
+        r"\b(?:case|instanceof)\s+((?:\w+\.)+)(?=\w+\()",
+    ),
+}
+"""By the suffix of a file. Without its group, each match is syntax that the grammar has."""
 
 
 class SyntaxTree:
@@ -43,8 +61,10 @@ class SyntaxTree:
             span = Range(first.end_point, last.start_point, first.end_byte, last.start_byte)
             parser.included_ranges = [span]
         # Other characters stand only in names, literals and comments, where a letter does as well.
-        one_byte_each = _NOT_ASCII.sub("Z", text.replace("\ufeff", " ")).encode()
-        self.root = parser.parse(one_byte_each).root_node
+        known = _NOT_ASCII.sub("Z", text.replace("\ufeff", " "))
+        for pattern in _NEW_SYNTAX.get(suffix, ()):
+            known = re.sub(pattern, _without_group, known)
+        self.root = parser.parse(known.encode()).root_node
 
     def find(self, query: str) -> list[Node]:
         """Return the nodes that a query in tree-sitter's language captures, in the text's order."""
@@ -68,6 +88,12 @@ class SyntaxTree:
                 pieces.append(re.sub(".", " ", self.text_of(node)))
                 copied = node.end_byte
         return "".join([*pieces, self.text[copied:]])
+
+
+def _without_group(found: re.Match[str]) -> str:
+    """Return a match with spaces for its group. No line moves."""
+    start, end = (offset - found.start() for offset in found.span(1))
+    return found[0][:start] + re.sub(".", " ", found[1]) + found[0][end:]
 
 
 @lru_cache(maxsize=8)
