@@ -1,12 +1,12 @@
 """Tarjan's algorithm for strongly connected components, compiled, and without recursion."""
 
 import numpy as np
-from numba import njit
 
 from model_check.kernel.graphs.graph import IntVector
+from model_check.kernel.numba_cache import cached_njit
 
 
-@njit(cache=True)
+@cached_njit
 def roots(offsets: IntVector, targets: IntVector) -> IntVector:
     """For each state, the first state of its component that the depth-first search visits."""
     size = len(offsets) - 1
