@@ -156,13 +156,14 @@ def test_closing_a_pool_ends_the_calls_that_wait(ray):
 def test_only_a_private_cluster_is_started_again_and_has_private_settings(
     address, attempts, ray, monkeypatch
 ):
-    seen, before = [], dict(os.environ)
+    seen, uploads, before = [], [], dict(os.environ)
 
     @contextmanager
     def failing(*_):
         seen.append(os.environ.get("RAY_USAGE_STATS_ENABLED"))
+        uploads.append(os.environ.get("RAY_ENABLE_UV_RUN_RUNTIME_ENV"))
         connection.restore_environment()
-        assert dict(os.environ) == before
+        assert address or dict(os.environ) == before
         raise ConnectionError("no")
         yield
 
@@ -174,6 +175,7 @@ def test_only_a_private_cluster_is_started_again_and_has_private_settings(
         connection.connected(address),
     ):
         pass
+    assert uploads[0] == "0"
     assert (len(seen), seen[0], dict(os.environ)) == (attempts, None if address else "0", before)
 
 

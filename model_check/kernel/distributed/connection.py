@@ -12,7 +12,7 @@ import subprocess
 import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext, suppress
+from contextlib import AbstractContextManager, ExitStack, contextmanager, suppress
 from importlib.util import find_spec
 from math import ceil
 from pathlib import Path
@@ -31,9 +31,11 @@ POLL_INTERVAL = 0.1
 STARTS = 3
 """The number of attempts to start a private cluster: Ray gives a busy machine only 30 seconds."""
 _QUIET = {"logging_level": logging.CRITICAL, "log_to_driver": False}
+_NO_UPLOAD = {"RAY_ENABLE_UV_RUN_RUNTIME_ENV": "0"}
+"""Under ``uv run``, Ray would otherwise send the whole current directory to the cluster."""
 _USERS = "RAFT_REF_ENVIRONMENT"
 """The variable in which workers inherit the user's own values of the following ones."""
-_PRIVATE = {
+_PRIVATE = _NO_UPLOAD | {
     "RAY_USAGE_STATS_ENABLED": "0",
     # Even so, Ray asks the metadata services of three clouds where it runs, and no option turns
     # that off. A proxy at the discard port keeps these requests on this machine.
@@ -66,7 +68,7 @@ def connected(address: str | None, deadline: Deadline | None = None) -> Iterator
         )
     deadline = deadline or Deadline()
     with ExitStack() as stack:
-        settings = private_settings() if address is None else nullcontext()
+        settings = private_settings() if address is None else _variables(_NO_UPLOAD)
         with deadline.phase("connecting to Ray"), settings:
             attempts = STARTS if address is None else 1
             while not _is_connected():
@@ -157,6 +159,8 @@ def _session(address: str | None, deadline: Deadline) -> Iterator[None]:
         # Ray reports killed actors and lost nodes on standard output, where they would corrupt a
         # report in JSON. No option turns that off; Ray's own debugger uses this switch.
         sys.modules["ray._private.worker"].__dict__["_worker_logs_enabled"] = False
+        # The caller may have imported Ray, which then has read its settings already.
+        sys.modules["ray._private.ray_constants"].__dict__.update(dict.fromkeys(_NO_UPLOAD, False))
         # In the main thread, Ray would install a handler of SIGTERM that exits without results.
         with interrupts_deferred(), ThreadPoolExecutor(1) as thread:
             thread.submit(ray.init, reached, **_QUIET).result()
