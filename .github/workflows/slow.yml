@@ -44,7 +44,7 @@ jobs:
       - name: Let Git read a checkout that another user owns
         run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
       - uses: ./.github/actions/toolchains
-      - uses: mamba-org/setup-micromamba@v2 # for GCC and the newest Python
+      - uses: mamba-org/setup-micromamba@v3 # for GCC and the newest Python
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none

@@ -250,13 +250,14 @@ def test_a_push_is_compared_with_the_commit_before_it(checkout, tmp_path):
     commit({"notes": ""})
     path = fake_raft_ref(tmp_path, 'echo "$@"')
     for pushed, words in (before, f"--against {before}"), ("", "--against HEAD~1"), ("0" * 40, ""):
-        said = attempt(workflow_script(), checkout, PATH=path, BEFORE_PUSH=pushed).stdout
+        said = attempt(workflow_script(), checkout, PATH=path, BEFORE=pushed).stdout
         assert f"conform {words}".strip() + " --github" in said
 
 
 def test_the_workflow_has_submodules_history_and_a_python_with_raft_ref():
     assert new("python", "--workflow") == 0
     needed = "submodules: recursive", "fetch-depth: 0", "setup-python", "python3 -m pip install"
+    needed += "\n  merge_group:", "merge_group.base_sha }}"
     assert [words for words in needed if words not in WORKFLOW.read_text()] == []
 
 

@@ -8,6 +8,7 @@ import pytest
 
 from model_check.cli.main import run
 from raft_ref import figure_2
+from raft_ref.support.github import annotation
 from tests.cli.test_internal_errors import end_of, fail
 from tests.integration.packaging.shell import attempt
 from tests.support.paths import SUPPORT
@@ -143,3 +144,15 @@ def test_pytest_annotates_each_failed_test_and_each_error(tmp_path):
     failed, error = annotations(attempt(command, tmp_path).stdout)
     assert failed.endswith("::test_a.py::test_fails: AssertionError: 1. S1%0A2. S2")
     assert "no_such_core" in error
+
+
+@pytest.mark.parametrize("middle", ["a step\n" * 2000, "%" * 5000, "😀" * 3000], ids=range(3))
+def test_a_long_annotation_keeps_its_headline_and_its_replay(middle):
+    message = annotation("violated", f"violated: two leaders\n{middle}\nreplay  it").split("::")[2]
+    assert len(message.encode("utf-16-le")) <= 2 * 4096
+    assert message.startswith("violated: two leaders%0A")
+    assert message.endswith("%0Areplay  it")
+
+
+def test_an_annotation_at_the_limit_is_whole():
+    assert annotation("violated", "x" * 4096).endswith("::" + "x" * 4096)

@@ -5,13 +5,13 @@ description: >-
 runs:
   using: composite
   steps:
-    - uses: actions/setup-go@v6
+    - uses: actions/setup-go@v7
       with: {go-version: "1.27", cache: false}
     - uses: dtolnay/rust-toolchain@master
       with: {toolchain: "1.100", components: "clippy, rustfmt"}
-    - uses: actions/setup-java@v5
+    - uses: actions/setup-java@v6
       with: {distribution: temurin, java-version: "25"}
-    - uses: actions/setup-node@v6
+    - uses: actions/setup-node@v7
       with: {node-version: "26"}
     - shell: bash
       env:
