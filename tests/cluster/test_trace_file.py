@@ -4,6 +4,7 @@ import json
 import os
 import re
 from collections.abc import Iterator
+from itertools import takewhile
 from pathlib import Path
 
 import jsonschema
@@ -164,4 +165,34 @@ def test_a_trace_from_before_the_upgrade_is_judged_with_those_of_servers_that_jo
                 trace.write([each])
         trace.close()
     assert len(paths) > 3
+    assert conforms(lambda: read_trace(paths, "raft-ref")).answer == "holds"
+
+
+def test_a_trace_ends_at_its_limit_for_good(path: Path, steps: tuple[ServerStep, ...]) -> None:
+    trace = TraceFile(path, CONFIG, NOTHING, b"", most_bytes=2000)
+    for step in steps:
+        note = trace.note([step])
+        trace.write([step])
+    trace.close()
+    content = path.read_bytes()
+    assert 2000 < len(content) < 4000
+    again = TraceFile(path, CONFIG, steps[-1].after.persistent, note, most_bytes=2000)
+    again.write(steps)
+    again.close()
+    assert [each.read_bytes() for each in path.parent.iterdir()] == [content]
+
+
+@pytest.mark.expensive
+def test_traces_that_have_ended_at_different_times_conform(tmp_path: Path) -> None:
+    paths = []
+    for place, recording in enumerate(simulate(0).recordings):
+        paths.append(tmp_path / f"server-{place}.ndjson")
+        steps = takewhile(lambda each: isinstance(each, ServerStep), recording.steps)
+        trace = TraceFile(
+            paths[-1], recording.config, NOTHING, b"", recording.founders, 2000 << place
+        )
+        for step in steps:
+            trace.write([step])
+        trace.close()
+    assert len(read_trace(paths, "raft-ref").torn) == len(paths)
     assert conforms(lambda: read_trace(paths, "raft-ref")).answer == "holds"

@@ -153,7 +153,7 @@ def node_command(limits: _Limits, /, *, path: Path, password: str | None) -> int
 @click.option(
     "--trace/--no-trace",
     default=True,
-    help="Whether the servers of a new cluster write traces, which grow with every request.",
+    help="Whether the servers of a new cluster write traces. Each ends at about 16 MB.",
 )
 @pass_options(_Limits)
 def run_command(

@@ -188,8 +188,9 @@ class LocalCluster:
 
     The first time, the settings of all servers are written. ``links`` has addresses at which one
     server reaches another, if these are not the addresses on which the others listen. ``trace`` is
-    whether the servers write traces. ``options`` are passed to all servers on their command line.
-    ``more`` is text for the end of the settings, such as a table ``[snapshots]``.
+    whether the servers write traces, and ``is_trace_limited`` whether these end at the usual size.
+    ``options`` are passed to all servers on their command line. ``more`` is text for the end of the
+    settings, such as a table ``[snapshots]``.
 
     Raises:
         SettingsError: if the directory holds a cluster of another size, or cannot be used.
@@ -202,6 +203,7 @@ class LocalCluster:
         links: Links | None = None,
         *,
         trace: bool = True,
+        is_trace_limited: bool = True,
         options: Options = MappingProxyType({}),
         more: str = "",
     ) -> None:
@@ -211,7 +213,8 @@ class LocalCluster:
         if not any(directory.glob(f"server-*/{SETTINGS}")):
             require_unused(directory, paths)
             check_limits(options)
-            write_founder_settings(paths, links or {}, trace, more)
+            limit = {} if is_trace_limited else {"max_trace_bytes": 0}
+            write_founder_settings(paths, links or {}, {"trace": trace, **limit}, more)
         self._options = options
         self.members: dict[NodeId, Member] = {}
         """All servers that have a directory, also those that were removed."""

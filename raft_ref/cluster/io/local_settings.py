@@ -47,7 +47,9 @@ def require_unused(directory: Path, settings: list[Path]) -> None:
         read_secret(directory / SECRET)
 
 
-def write_founder_settings(paths: list[Path], links: Links, trace: bool, more: str) -> None:
+def write_founder_settings(
+    paths: list[Path], links: Links, tracing: Mapping[str, object], more: str
+) -> None:
     """Write the secret and the settings of a new cluster. Raises `SettingsError`."""
     ports = free_ports(2 * len(paths))
     addresses = [Address(HOST, port) for port in ports]
@@ -69,7 +71,7 @@ def write_founder_settings(paths: list[Path], links: Links, trace: bool, more: s
             "secret": f"../{SECRET}",
             "directory": ".",
             "client": client,
-            "trace": trace,
+            **tracing,
             "servers": {to: links.get((number, to), each) for to, each in servers.items()},
         }
         write_settings(path, content, more)

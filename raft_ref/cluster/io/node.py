@@ -319,6 +319,11 @@ class LiveNode:
 
     def _open_trace(self) -> TraceFile:
         stored = self._storage
-        path = self._settings.trace_path
-        founders = stored.identity.members
-        return TraceFile(path, self.server.config, stored.persistent, stored.note, founders)
+        return TraceFile(
+            self._settings.trace_path,
+            self.server.config,
+            stored.persistent,
+            stored.note,
+            stored.identity.members,
+            self._settings.max_trace_bytes,
+        )

@@ -9,6 +9,7 @@
     secret = "secret"                   # a file, by which servers authenticate each other
     password = "password"               # a file with the password of clients; optional
     trace = true                        # write trace.ndjson, for raft-ref trace
+    max_trace_bytes = 16_000_000        # the size at which it ends; 0 for no limit
     join = true                         # only for a server that is added to a running cluster
     metrics = "127.0.0.1:9001"          # for Prometheus; optional
 
@@ -53,7 +54,7 @@ The directory has these files, which only the server's user can read:
 - ``raft.db`` and ``raft.db-wal``: the term, the vote and the log (SQLite). Both are needed.
 - ``raft.db-watermark``: the number of the last transaction, which shows if any were lost.
 - ``snapshot-*``: the snapshots. Leave room for three, and for the log between them.
-- ``trace.ndjson``: the trace, which is never compacted.
+- ``trace.ndjson``: the trace of the server's first steps, up to ``max_trace_bytes``.
 
 A server deletes temporary files and snapshots that it no longer needs, so give backups other names.
 """
@@ -92,6 +93,7 @@ LONG_TIMEOUT = 50.0
 
 DATABASE = "raft.db"
 TRACE = "trace.ndjson"
+MAX_TRACE_BYTES = 16_000_000
 SECRET = "secret"  # noqa: S105 - a name
 PASSWORD = "password"  # noqa: S105 - a name
 OPTIONS: Mapping[str, str] = {
@@ -158,6 +160,8 @@ class Settings:
     """A file with the password that clients must give."""
     joins: bool = False
     """Whether the server is no founder of its cluster."""
+    max_trace_bytes: int = MAX_TRACE_BYTES
+    """The size at which the trace ends; 0 for no limit."""
     snapshots: SnapshotPolicy = field(default_factory=SnapshotPolicy)
 
     @property
@@ -196,6 +200,7 @@ class _File(Struct, frozen=True, forbid_unknown_fields=True):
     insecure: bool = False
     join: bool = False
     trace: bool = False
+    max_trace_bytes: Annotated[int, Meta(ge=0)] = MAX_TRACE_BYTES
     metrics: str | None = None
     timing: dict[str, float] = {}
     snapshots: dict[str, int | str] = {}
@@ -296,6 +301,7 @@ def _settings(found: _File, base: Path, warnings: list[str]) -> Settings:
         servers=servers,
         timing=timing,
         trace=found.trace,
+        max_trace_bytes=found.max_trace_bytes,
         metrics=metrics,
         certificates=None if found.tls is None else _certificates(found.tls, base),
         secret=None if found.secret is None else base / found.secret,

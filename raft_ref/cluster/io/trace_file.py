@@ -13,6 +13,9 @@ If more is missing than the note holds, or the server has run without a trace si
 begun, and the old one is renamed to ``.incomplete``. The old one can be judged alone, but not with
 those of other servers: they have lines about messages whose sending it lacks.
 
+A trace has a limit on its size. Once it has reached that, it ends for good, with half a line as if
+the server had been killed. ``raft-ref trace`` then allows for messages whose sending it lacks.
+
 A trace that 0.1.0 has begun goes on, and does not claim the later features. Only when
 the members change must its first line say that they can; then the file is written anew, once.
 """
@@ -25,6 +28,7 @@ from itertools import count
 from pathlib import Path
 
 from raft_ref.cluster.io.durable import beside
+from raft_ref.cluster.io.logs import EventLog
 from raft_ref.cluster.server.coalescing import ServerStep
 from raft_ref.cluster.server.storage import StorageError
 from raft_ref.cluster.server.tracing import beginning, header, lines_of
@@ -33,10 +37,14 @@ from raft_ref.types import NodeId, PersistentState
 
 _OFFSET_SIZE = 8
 _MEMBERSHIP = "single_server_changes"
+_END = b'{"note": "the trace ends here, since it has reached max_trace_bytes'
+_log = EventLog("trace")
 
 
 class TraceFile:
     """Appends to the trace of one server; a `driver.TraceWriter`.
+
+    It ends with the steps that make it ``most_bytes`` long, unless that is 0.
 
     Raises:
         StorageError: if the file cannot be used.
@@ -49,7 +57,10 @@ class TraceFile:
         persistent: PersistentState,
         note: bytes,
         founders: Sequence[NodeId] = (),
+        most_bytes: int = 0,
     ) -> None:
+        self._most_bytes = most_bytes
+        self._has_ended = False
         self._server = config.id
         self._path = path
         self._noted: tuple[Sequence[ServerStep], bytes] = ((), b"")
@@ -59,6 +70,8 @@ class TraceFile:
             self._size = _truncate_last_line(self._file)
         except OSError as error:
             raise self._failed(error) from None
+        if self._end_if_full():
+            return
         if self._size and not self._repair(persistent, note):
             self._set_aside()
         is_restart = self._size > 0
@@ -68,9 +81,12 @@ class TraceFile:
         with path.open("rb") as file:
             self._allows_changes = _MEMBERSHIP.encode() in file.readline()
         self._append(beginning(config.id, persistent, is_restart=is_restart))
+        self._end_if_full()
 
     def note(self, steps: Sequence[ServerStep]) -> bytes:
         """The lines of these steps, after their offset in the file."""
+        if self._has_ended:
+            return b""
         self._noted = steps, lines_of(self._server, steps)
         if not self._allows_changes and b'"members":{' in self._noted[1]:
             self._allow_changes()
@@ -78,12 +94,22 @@ class TraceFile:
 
     def write(self, steps: Sequence[ServerStep]) -> None:
         """Append the lines of these steps."""
-        noted, lines = self._noted
-        self._append(lines if noted is steps else lines_of(self._server, steps))
+        if not self._has_ended:
+            noted, lines = self._noted
+            self._append(lines if noted is steps else lines_of(self._server, steps))
+            self._end_if_full()
 
     def close(self) -> None:
         """Close the file."""
         os.close(self._file)
+
+    def _end_if_full(self) -> bool:
+        """End the trace if it has reached its limit, and return whether it has."""
+        if 0 < self._most_bytes <= self._size:
+            self._has_ended = True
+            self._append(_END)
+            _log.warning("the trace has reached max_trace_bytes, and ends", file=str(self._path))
+        return self._has_ended
 
     def _append(self, lines: bytes) -> None:
         self._size += len(lines)

@@ -119,7 +119,12 @@ async def torture(directory: Path, scale: TortureScale, on_status: OnStatus) -> 
     for number in range(1, scale.servers + 1):
         await network.listen_for(number)
     cluster = LocalCluster(
-        directory.resolve(), scale.servers, network.links, trace=scale.traces, more=SNAPSHOTS
+        directory.resolve(),
+        scale.servers,
+        network.links,
+        trace=scale.traces,
+        is_trace_limited=False,  # the verdict is on the whole run
+        more=SNAPSHOTS,
     )
     network.targets = {number: each.address for number, each in cluster.members.items()}
     run = TortureRun(scale, cluster, network, on_status)
