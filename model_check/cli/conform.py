@@ -7,7 +7,6 @@ An *adapter* is the program through which the checker drives a user's Raft, the 
 """
 
 import os
-import shutil
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import partial
@@ -41,8 +40,9 @@ from model_check.output.answer import Answer
 from model_check.output.files.kinds import COVERAGE
 from model_check.plan.search import PlayedSchedules
 from model_check.support.deadline import interrupts_confined
-from model_check.support.user_cache import user_cache
+from model_check.support.user_cache import pruned_folder
 from raft_ref.entry import FINDINGS_DIRECTORY
+from raft_ref.support.checksums import remove_unless_changed
 
 _STOPPED_EARLY = Answer(verdict="inconclusive", headline="stopped before the first search")
 
@@ -118,7 +118,7 @@ def _conform(target: Target, options: _ConformOptions) -> int:
         exit_code = options.sinks.write(
             outcome, schedule_path=options.schedule_path, junit_path=junit_path
         )
-        shutil.rmtree(sightings.directory, ignore_errors=True)
+        remove_unless_changed(sightings.directory)
     return exit_code
 
 
@@ -128,7 +128,7 @@ def _first_sightings(saved_runs: Path | None) -> FirstSightings:
     place = Path(gettempdir())
     of_test = os.environ.get(FINDINGS_DIRECTORY)
     with suppress(OSError):
-        place = user_cache() / "findings"
+        place = pruned_folder("findings")
     if saved_runs:
         place = saved_runs if saved_runs.is_dir() else saved_runs.parent
     directory = Path(of_test or place, f"first-seen-{token_hex(4)}")

@@ -19,6 +19,7 @@ import click
 
 from model_check.building.errors import AdapterError, TargetError
 from model_check.cli.command import Commands, ImportedCommands, PipeClosed
+from model_check.cli.earlier_reports import remove_earlier_reports
 from model_check.cli.exit_codes import EXIT_CODES, EXIT_INCONCLUSIVE, EXIT_USAGE
 from model_check.cli.help import help_all_option, with_help
 from model_check.cli.status_line import WithSpeed
@@ -101,8 +102,10 @@ def run(arguments: Sequence[str] | None = None, started: float | None = None) ->
     A usage error is one line on standard error, never a traceback. Time limits count from
     ``started``, in seconds of `time.monotonic`; by default, from the beginning of the command.
     """
-    complain = partial(_complain, sys.argv[1:] if arguments is None else arguments)
+    words = sys.argv[1:] if arguments is None else arguments
+    complain = partial(_complain, words)
     try:
+        remove_earlier_reports(words)
         code: int = (
             cli.main(arguments, prog_name="raft-ref", standalone_mode=False, obj=started) or 0
         )

@@ -1,7 +1,7 @@
 """Shows and saves each finding when a check first sees it, so that not even a kill loses it.
 
 Comparing, shortening and locating a finding may take minutes. The answer then has a better run, so
-the first runs are deleted once it is written.
+the first runs are deleted once it is written, unless the user has edited them.
 """
 
 import re
@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from model_check.stepped.setup import AdapterSetup
+from raft_ref.support.checksums import record
 from raft_ref.support.text import printable
 
 _CLEAR_LINE = "\r\x1b[K"
@@ -33,6 +34,7 @@ class FirstSightings(NamedTuple):
         try:
             self.directory.mkdir(parents=True, exist_ok=True)
             path.write_bytes(run)
+            record(path)
             command = shlex.join(str(path) if word == name else word for word in replay)
             saved = f"saved for now: {command}" + f" # recorded in {path}" * (name not in replay)
         except OSError as error:

@@ -11,6 +11,7 @@ from model_check.output.shell import command_lines, shell_words
 from model_check.output.text import WIDTH, answer_text
 from model_check.support.user_cache import new_result_directory
 from raft_ref.entry import FINDINGS_DIRECTORY
+from raft_ref.support.checksums import record
 from raft_ref.support.text import printable
 
 DETAILS = "details.txt"
@@ -41,10 +42,12 @@ def save_answer(answer: Answer) -> SavedAnswer:
     directory.mkdir(parents=True, exist_ok=True)
     for name, text in {DETAILS: "\n".join(details) + "\n", **runs}.items():
         (directory / name).write_text(text, "utf-8", errors="backslashreplace")
+        record(directory / name)
     first = answer.causes[0].worst.replay if answer.causes else answer.replay
     words = shell_words(first, directory) if first else []
     if words and (chosen or not _can_be_copied(words)):
         (directory / SCRIPT).write_bytes(os.fsencode(" ".join(words) + "\n"))
+        record(directory / SCRIPT)
         answer = _with_first_replay(answer, Replay(["sh", SCRIPT], SCRIPT))
     return SavedAnswer(answer, directory)
 

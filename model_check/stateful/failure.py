@@ -15,6 +15,7 @@ from model_check.findings.crashes import without_traceback
 from model_check.findings.location import CodePlace
 from model_check.findings.promises import violation_details
 from model_check.locating.core_evidence import location_of_run, with_traceback
+from model_check.output.files.writer import write_new
 from model_check.raft.check import RaftReplay
 from model_check.raft.setup import Setup
 from model_check.simulator.consequences.dependence import blamed_in_core
@@ -27,7 +28,7 @@ from model_check.stepped.schedules.writer import schedule_text
 from model_check.stepped.setup import AdapterSetup
 from model_check.stepped.state_changes import changes
 from model_check.support.deadline import Deadline
-from model_check.support.user_cache import user_cache
+from model_check.support.user_cache import result_directory
 from raft_ref.entry.checker import run_command
 from spec.rules import RULES_BY_ID
 
@@ -52,10 +53,10 @@ def failure_of(
 def replay_advice(setup: AdapterSetup, run: AdapterReplay) -> Iterator[str]:
     """Save ``run``, and yield its replay command; for a class, also the suspicious functions."""
     text = schedule_text(setup, run).encode()
-    path = user_cache() / "schedules" / f"{sha256(text).hexdigest()[:12]}.txt"
     try:
-        path.parent.mkdir(parents=True, exist_ok=True)
-        path.write_bytes(text)
+        # Hypothesis repeats a failure, which must then have the same message.
+        directory = result_directory("schedules", sha256(text).hexdigest()[:12])
+        path = write_new(directory / "run.txt", text)
     except OSError as error:
         yield f"the run was not saved ({error}): set XDG_CACHE_HOME"
         return

@@ -6,13 +6,14 @@ import shutil
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
+from itertools import count
 from pathlib import Path
 
 from raft_ref.entry.checker import Session
+from raft_ref.support.checksums import record, remove_unless_changed
 
 FOLDER = "raft-ref-findings"
 """Its name has no leading dot, since GitHub does not upload hidden files."""
-_OWN_FILES = re.compile(r"\d+\.txt|details\.txt|replay\.sh|\.gitignore")
 _LONGEST_NAME = 100
 
 
@@ -23,19 +24,27 @@ def findings_directory(subject: str) -> Iterator[str]:
     test = os.environ.get("PYTEST_CURRENT_TEST", "").removesuffix(" (call)").rpartition("/")[2]
     name = re.sub(r"[^\w.]+", "-", f"{test.replace('.py::', '.')} {subject}").strip("-")
     root = Path(Session.root or os.getcwd())
-    directory = root / FOLDER / name[-_LONGEST_NAME:]
-    with suppress(OSError):
-        for path in directory.iterdir():
-            if _OWN_FILES.fullmatch(path.name):
-                path.unlink()
-        directory.rmdir()
+    directory = _emptied(root / FOLDER / name[-_LONGEST_NAME:])
     # In a read-only checkout, the empty path leaves the finding in the user's cache.
     yield os.path.relpath(directory) if os.access(root, os.W_OK) else ""
     with suppress(OSError):
         if (script := directory / "replay.sh").exists():
             (directory / ".gitignore").write_text("*\n", "utf-8")
+            record(directory / ".gitignore")
             if root == Path.cwd():
                 script.write_bytes(_portable(script.read_bytes(), root))
+                record(script)
+
+
+def _emptied(directory: Path) -> Path:
+    """Remove ``directory``, and return it. If the user has changed it, use one with a number."""
+    free = directory
+    for number in count(2):
+        remove_unless_changed(free)
+        if not os.path.lexists(free):
+            break
+        free = directory.with_name(f"{directory.name}-{number}")
+    return free
 
 
 def _portable(command: bytes, root: Path) -> bytes:

@@ -7,6 +7,7 @@ They are not part of the core. `model_check.inputs` reads logs.
 - `documents`: settings files, as text or TOML.
 - `landlock`: how a process gives up the right to change files. `refusals` reports an attempt.
 - `scratch`: a directory for the private files of simulated servers.
+- `checksums`: whether the user has changed a directory of results.
 - `packages`: which source files belong to installed packages.
 - `text`: makes text from these files safe to print. `github` writes annotations for a workflow.
 - `systems` and `installation`: what needs Linux or an extra, and how to say so.

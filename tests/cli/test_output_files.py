@@ -123,7 +123,6 @@ def test_a_file_of_the_user_in_an_output_directory_is_refused(line, name, capsys
         ("linearizable --json __init__.py 2.edn", "it exists"),
         ("linearizable --json earlier.json earlier.json", "is an input"),
         ("linearizable --json hard.json earlier.json", "is an input"),
-        ("linearizable --json earlier.json .", "is an input"),
         ("linearizable --json out --html ./out 2.edn", "out is the file of --json"),
         ("linearizable --json --verbose 2.edn", "no name for an output"),
         ("linearizable --html - 2.edn", "no name for an output"),
@@ -247,14 +246,14 @@ def test_a_named_pipe_gets_the_output():
     ],
     ids=["violation", "pass", "timeline", "page"],
 )
-def test_a_full_disk_keeps_the_verdict_and_the_earlier_file(
+def test_a_full_disk_keeps_the_verdict_and_leaves_no_earlier_report(
     line, code, verdict, monkeypatch, capsys
 ):
     def fail(_):
         raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
 
-    Path("report.json").write_text(EARLIER)
     before = files()
+    Path("report.json").write_text(EARLIER)
     monkeypatch.setattr(os, "fsync", fail)
     assert run([*shlex.split(line), "--json", "report.json"]) == code
     out, err = capsys.readouterr()

@@ -70,7 +70,8 @@ def test_a_crash_has_its_line_in_the_failure_the_details_and_the_replay(
     assert command_line(replay_in(text)) == 1
     assert f"{line} in restart: assert self.node.term == 0" in flat(capsys.readouterr().out)
     (kept,) = (tmp_path / "raft-ref-findings").iterdir()
-    assert {path.name for path in kept.iterdir()} == {".gitignore", "1.txt", "details.txt", SCRIPT}
+    names = {".gitignore", ".sha256sums", "1.txt", "details.txt", SCRIPT}
+    assert {path.name for path in kept.iterdir()} == names
     assert str(tmp_path) not in (kept / SCRIPT).read_text()  # it works in another checkout
 
 

@@ -12,6 +12,8 @@ class OutputKind(NamedTuple):
     suffixes: tuple[str, ...]
     beginning: str
     """A regular expression for the start of such a file."""
+    is_editable: bool = False
+    """Whether users edit such files. One is then replaced only while it is as it was written."""
 
     def begins(self, text: str) -> bool:
         """Return whether a file of this kind may begin with ``text``."""
@@ -46,6 +48,7 @@ SAVED_RUN = OutputKind(
     r"(\w+ .*\n)*?servers \d+\n(\w+ .*\n)*?network "
     rf'|{_VERSIONED}"servers":\s*\d+,(?s:.*)"network":'
     r'|\{\s*"format":\s*"raft-ref run \d+"',
+    is_editable=True,
 )
 COVERAGE = OutputKind(
     "coverage profile",

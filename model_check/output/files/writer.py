@@ -11,10 +11,14 @@ from itertools import count
 from pathlib import Path
 from secrets import token_hex
 
+from model_check.output.files.edits import is_unedited, with_checksum
 from model_check.output.files.kinds import OutputKind
+from raft_ref.support.checksums import CHECKSUMS, record
 
 _RECOGNIZED_BYTES = 1 << 20
 _STANDARD = {"/dev/stdout": 1, "/dev/stderr": 2}
+_MODES: dict[Path, int] = {}
+"""The permissions of the files that `remove_earlier` has removed, for their successors."""
 
 
 def _foreign_file(path: Path, kind: OutputKind) -> FileExistsError:
@@ -69,6 +73,9 @@ def _require_replaceable(path: Path, kind: OutputKind) -> None:
         text = file.read(_RECOGNIZED_BYTES).decode(errors="replace")
     if not (kind.begins(text) if text else _is_placeholder(path, kind)):
         raise _foreign_file(path, kind)
+    if text and kind.is_editable and not is_unedited(path.read_bytes()):
+        cause = f"it is a {kind.name} that was edited, or that an earlier release wrote"
+        raise FileExistsError(errno.EEXIST, cause, str(path))
     if not os.access(path, os.W_OK):  # a rename would ignore that
         raise PermissionError(errno.EACCES, os.strerror(errno.EACCES), str(path))
 
@@ -79,6 +86,19 @@ def _is_placeholder(path: Path, kind: OutputKind) -> bool:
     real = Path(os.path.realpath(path))
     is_plain = not real.suffix and not real.name.startswith(".")
     return is_plain or real.suffix in kind.suffixes or real.name.startswith("tmp")
+
+
+def remove_earlier(path: Path, kind: OutputKind) -> None:
+    """Remove the earlier output at ``path``, or at the target of that link.
+
+    Raises:
+        OSError: if there is none, or `write` would not replace it.
+    """
+    real = Path(os.path.realpath(path))
+    if not is_stream(path) and (status := real.stat()).st_size:
+        _require_replaceable(path, kind)
+        real.unlink()
+        _MODES[real] = stat.S_IMODE(status.st_mode)
 
 
 def write(path: Path, kind: OutputKind, content: str | bytes) -> None:
@@ -95,10 +115,12 @@ def write(path: Path, kind: OutputKind, content: str | bytes) -> None:
             stream.write(data)
         return
     real = Path(os.path.realpath(path))
-    with drafted(real.parent, data) as draft:
+    with drafted(real.parent, with_checksum(data) if kind.is_editable else data) as draft:
         _require_replaceable(path, kind)  # again, since a check may take hours
         if real.exists():
             shutil.copymode(real, draft)
+        elif real in _MODES:
+            draft.chmod(_MODES.pop(real))
         draft.replace(real)
 
 
@@ -113,6 +135,8 @@ def write_new(path: Path, content: bytes) -> Path:
         if not os.path.lexists(free):
             with drafted(free.parent, content) as draft:
                 draft.rename(free)
+            if (free.parent / CHECKSUMS).exists():  # in the cache, from which it may be removed
+                record(free)
         if free.is_file() and free.read_bytes() == content:
             break
     return free

@@ -130,6 +130,8 @@ class SchedulePart(ScheduleValue, frozen=True, kw_only=True):
     actions: list[ScheduledAction]
     heal: HealPart | UnsetType = UNSET
     """The fault-free phase that follows the actions."""
+    checksum: str | UnsetType = UNSET
+    """That of the rest of the file. A command replaces the file only while it is right."""
 
 
 _ACTIONS = msgspec.json.Decoder(ScheduledAction)

@@ -91,6 +91,8 @@ class SavedRun(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     checkpoints: Sequence[Checkpoint] = ()
     """Times in milliseconds, each with a checksum of all messages and reports before it. The last
     is the time of the finding."""
+    checksum: str | UnsetType = UNSET
+    """That of the rest of the file. A command replaces the file only while it is right."""
 
     @property
     def schedule(self) -> RunSchedule | None:
