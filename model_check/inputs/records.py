@@ -36,8 +36,7 @@ FRAGMENT = "the line has only a part of an object", _MAKE_WHOLE
 _BRACE = ord("{")
 _OPENING = re.compile(r'\{\s*(?:\\*"|$)')
 """Where an object may begin. Other braces are those of a logger's prefix."""
-_PRINTED = re.compile(r"""["']\s*:.*\}""")
-"""The end of an object whose names are quoted."""
+_QUOTED_NAME = re.compile(r"""["']\s*:""")
 _KEY = re.compile(r'"(\w+)\\*"\s*:')
 _STRING_VALUE = re.compile(r'(?<=:)\s*"(?:[^"\\]++|\\.)*+"')
 _PUNCTUATION = " \t[],\x1a\x1e"
@@ -216,7 +215,8 @@ def _records_in_text(
     # Beside a record, a logger may repeat some of its fields as context.
     if (not has_record or "{" in after) and may_be_record(after, form.signs):
         raise _why_no_record(text, end)
-    if (not has_record or _PRINTED.search(before)) and may_be_record(before, form.signs):
+    is_printed = "}" in before and _QUOTED_NAME.search(before)
+    if (not has_record or is_printed) and may_be_record(before, form.signs):
         raise _why_no_record(before, 0)
 
 
