@@ -194,5 +194,7 @@ def test_traces_that_have_ended_at_different_times_conform(tmp_path: Path) -> No
         for step in steps:
             trace.write([step])
         trace.close()
-    assert len(read_trace(paths, "raft-ref").torn) == len(paths)
+    whole = read_trace(paths, "raft-ref")
+    assert len(whole.torn) == len(paths)
+    assert "max_trace_bytes" in str(whole.reading.files)
     assert conforms(lambda: read_trace(paths, "raft-ref")).answer == "holds"

@@ -37,7 +37,9 @@ from raft_ref.types import NodeId, PersistentState
 
 _OFFSET_SIZE = 8
 _MEMBERSHIP = "single_server_changes"
-_END = b'{"note": "the trace ends here, since it has reached max_trace_bytes'
+_REASON = b"later steps are missing: this trace has reached max_trace_bytes\n"
+"""It is no record, so a check shows it as a skipped line."""
+_HALF_LINE = b'{"event": '
 _log = EventLog("trace")
 
 
@@ -107,7 +109,8 @@ class TraceFile:
         """End the trace if it has reached its limit, and return whether it has."""
         if 0 < self._most_bytes <= self._size:
             self._has_ended = True
-            self._append(_END)
+            last = os.pread(self._file, len(_REASON), max(0, self._size - len(_REASON)))
+            self._append(_HALF_LINE if last == _REASON else _REASON + _HALF_LINE)
             _log.warning("the trace has reached max_trace_bytes, and ends", file=str(self._path))
         return self._has_ended
 
