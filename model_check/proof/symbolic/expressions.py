@@ -120,9 +120,11 @@ class ExpressionRewriter:
 
     def assignment(self, target: ast.expr, value: ast.expr) -> tuple[ast.expr, ast.expr]:
         """The rewritten form of a target, and a rewritten value as it is assigned to that."""
+        if isinstance(target, ast.Attribute) and target.attr == "__class__":
+            owner = hook("with_writable_attribute", self.visit(target.value))
+            return ast.Attribute(owner, "__class__", ast.Store()), hook("require_followed", value)
         if not isinstance(target, ast.Tuple | ast.List):
-            is_class = isinstance(target, ast.Attribute) and target.attr == "__class__"
-            return self.visit(target), hook("require_followed", value) if is_class else value
+            return self.visit(target), value
         kinds = [*map(type, target.elts)]
         star = kinds.index(ast.Starred) if ast.Starred in kinds else None
         parts = [self.visit(it.value if type(it) is ast.Starred else it) for it in target.elts]

@@ -230,11 +230,14 @@ def writable(thing: Any) -> Any:
     return RUN.require_writable(thing)
 
 
-def with_writable_attribute(thing: Any, name: str) -> Any:
-    """An object whose attribute is about to be assigned or deleted."""
+def with_writable_attribute(thing: Any, name: str = "") -> Any:
+    """An object whose attribute is about to be assigned or deleted. Without a ``name``, that is
+    ``__class__``, in an assignment whose value is checked."""
     is_foreign = is_imitation(thing) and type(thing) is not Choice and not _is_asked_by(thing)
-    if is_foreign or issubclass(type(thing), Store) or name in ("__dict__", "default_factory"):
-        RUN.refuse(f"a change of this attribute `{name}`", "Change only objects of your own.")
+    is_special = name in ("__class__", "__dict__", "default_factory")
+    if is_foreign or is_special or issubclass(type(thing), Store):
+        what = f"a change of this attribute `{name or '__class__'}`"
+        RUN.refuse(what, "Change only objects of your own, each by a plain assignment.")
     if issubclass(type(thing), tuple) and type(thing).__dictoffset__:
         require_changeable(thing)
     return writable(thing)

@@ -87,7 +87,8 @@ class _Doubler:
             result.body = ast.IfExp(is_on(), symbolic, result.body)
         elif isinstance(node, ast.ClassDef):
             result = copy.copy(result)
-            guard = ast.copy_location(hook_value("defined"), [*node.decorator_list, node][0])
+            first: ast.AST = next(iter(node.decorator_list), node)
+            guard = ast.copy_location(hook_value("defined"), first)
             result.decorator_list = [guard, *result.decorator_list]
         elif isinstance(node, _Function):
             result = copy.copy(result)

@@ -229,6 +229,10 @@ def change_to_such_a_class(a):
     _Base().__class__ = _Watched  # refused
 
 
+def change_of_the_class_by_a_call(a):
+    setattr(_Base(), "__" + "class__", _Watched)  # refused
+
+
 def member_that_a_later_one_changes(a):
     moving = _Moving()
     return len({moving.moved() for _ in (1, 2)})  # refused
