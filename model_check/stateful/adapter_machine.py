@@ -5,8 +5,15 @@ import shlex
 from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING
 
+from model_check.adequacy import OF_ADAPTER, OF_SEARCH
 from model_check.raft.setup import NetworkName
-from model_check.stateful.machines import SIZES, checked_setup, checked_sizes, require_hypothesis
+from model_check.stateful.machines import (
+    SIZES,
+    checked_setup,
+    checked_sizes,
+    checked_untested,
+    require_hypothesis,
+)
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.process import STEP_TIMEOUT
 from raft_ref.testing.classes import class_command
@@ -28,6 +35,7 @@ def adapter_machine(
     only: Iterable[str] | None = None,
     ignore: Iterable[str] = (),
     profile: str | None = None,
+    allow_untested: Iterable[str] = (),
 ) -> type[RaftMachine]:
     """As `step_machine`, for the servers behind an adapter, with the features that it declares.
 
@@ -44,6 +52,7 @@ def adapter_machine(
         only: likewise.
         ignore: likewise.
         profile: likewise.
+        allow_untested: likewise, and ``answers`` or ``applying`` if the adapter cannot report them.
 
     Raises:
         ImportError: if hypothesis is not installed.
@@ -61,7 +70,8 @@ def adapter_machine(
         step_timeout=_step_timeout(step_timeout),
     )
     setup = checked_setup(network, only, ignore, profile)
-    return OfAdapter(setup, sizes, profile is None, adapter).machine()
+    allowed = checked_untested(allow_untested, [*OF_SEARCH, *OF_ADAPTER])
+    return OfAdapter(setup, sizes, profile is None, adapter, allow_untested=allowed).machine()
 
 
 def _words(command: object) -> tuple[str, ...]:

@@ -13,12 +13,14 @@ from collections.abc import Callable, Collection, Iterator, Sequence
 from functools import partial
 from typing import Any, NamedTuple, cast
 
+from model_check.kernel.actions import Action
 from model_check.kernel.node import ExternalFailure
 from model_check.simulator.configurations import change_towards, last_members
 from model_check.simulator.run import NEW_COMMAND, Run, RunMove, SentMessage
 from model_check.simulator.servers import Servers
 from model_check.simulator.stabilize import Stabilized, deliveries, never, take_moves
 from raft_ref import (
+    Candidate,
     ChangeRequest,
     ContactLost,
     ElectionTimeout,
@@ -32,7 +34,8 @@ from raft_ref import (
 from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import EnvironmentEvent
 from spec.monitor.fallbacks import FallbackChoice, Fallbacks, ViolatingRun, fits, rules_behind
-from spec.monitor.profiles import Profile, profile_named
+from spec.monitor.profiles import REPLACING, Profile, profile_named
+from spec.monitor.run import MonitoredStep
 from spec.properties import RaftStep
 
 __tracebackhide__ = True  # for pytest: a failure is about the servers, not about this code
@@ -67,6 +70,7 @@ class CheckedCluster:
         self._choice = FallbackChoice(profile_named(source.profile), source.fallbacks)
         self._started = [source.servers(source.profile)]
         self._steps: list[RaftStep] = []
+        self._has_contest = False
         self.run = run = Run(self._started[0])
         self.servers = run.nodes
         self.events = run.servers.events
@@ -95,7 +99,14 @@ class CheckedCluster:
     def reached(self) -> list[str]:
         """The names of the milestones that the run has reached."""
         milestones = self.run.servers.checks.milestones
-        return [each.name for each in milestones if any(map(each.reached_by, self._steps))]
+        names = [each.name for each in milestones if any(map(each.reached_by, self._steps))]
+        # The milestone itself needs a refusal, which some Rafts never send.
+        return [*dict.fromkeys(names + ["contested_election"] * self._has_contest)]
+
+    @property
+    def open_question(self) -> str:
+        """The reason for ``inconclusive`` if the run has needed a deviation that may be a bug."""
+        return self._choice.open_question
 
     def close(self) -> None:
         """End the servers."""
@@ -177,6 +188,20 @@ class CheckedCluster:
         if absent and not self.may_lead(candidate):  # it may wait for all replies
             self.occur(candidate, RequestTimeout())
 
+    def compete(self, server: NodeId, rival: NodeId, hops: int | None = None) -> None:
+        """Two servers stand for election at once."""
+        since = self.now
+        self.occur(server, ElectionTimeout())
+        self.occur(rival, ElectionTimeout())
+        self.exchange((), since=since, hops=hops)
+
+    def lead(self, server: NodeId) -> None:
+        """``server`` stands for election, and then gets a request, all without faults."""
+        self.elect(server, ())
+        for requests in (0, 1, 0):
+            self.replicate(server, requests, ())
+            self.exchange(())
+
     def replicate(
         self, leader: NodeId, requests: int, absent: Collection[NodeId], hops: int | None = None
     ) -> None:
@@ -220,9 +245,10 @@ class CheckedCluster:
         try:
             if (step := run.take(move)) is not None:
                 self._steps.append(cast(RaftStep, step))
+                self._has_contest = self._has_contest or _is_contested(run.states)
             if run.violated is None:
                 return
-            again = self._with_fallbacks(run)
+            again = self._with_fallbacks(run, step)
             if again.violated is not None:
                 raise self._source.failure(again)
         except ExternalFailure as failed:
@@ -234,31 +260,72 @@ class CheckedCluster:
         run.violated = None
         run.states[:] = again.states
 
-    def _with_fallbacks(self, run: Run[Any]) -> Run[Any]:
-        """Return ``run`` under the deviations that make it legal, or else the run to report."""
+    def _with_fallbacks(self, run: Run[Any], step: MonitoredStep | None) -> Run[Any]:
+        """Return ``run``, which ends with ``step``, under the deviations that make it legal, or
+        else the run to report."""
+        actions = [each.action for each in run.moves]
         while (name := run.violated) is not None:
             profile = self._choice.profile
-            tried = {self._choice.profile: run}
+            # A copy, since later violations ask again, when the example has gone on.
+            replays = _Replays(actions, step, {profile: run.copy()})
             # This replays the run under further profiles, which are sets of allowed deviations. It
-            # adopts a profile that clears the violation, and keeps each replay in `tried`.
-            self._choice.clears(ViolatingRun(name, partial(self._is_cleared, name, tried)))
+            # adopts a profile that clears the violation.
+            for each in replays.violated_in(run):
+                is_cleared = partial(self._is_cleared, each, replays)
+                if self._choice.clears(ViolatingRun(each, is_cleared)):
+                    break
             if self._choice.profile == profile:
                 # Shortening must not turn the fault into a harmless one.
-                return next((it for it in [*tried.values()][1:] if it.violated == name), run)
-            run = tried[self._choice.profile]
+                _, *others = replays.by_profile.values()
+                return next((it for it in others if it.violated == name), run)
+            run = replays.by_profile[self._choice.profile]
         return run
 
-    def _is_cleared(self, name: str, tried: dict[Profile, Run[Any]], profile: Profile) -> bool:
-        """Whether the run so far, replayed under ``profile``, no longer violates ``name``."""
+    def _is_cleared(self, name: str, replays: _Replays, profile: Profile) -> bool:
+        """Whether a run, replayed under ``profile``, no longer violates ``name``."""
         if not fits(profile, self._features, self.unobserved):
             return False
-        if profile not in tried:
+        if profile not in replays.by_profile:
             servers = self._source.servers(profile.name)
             self._started.append(servers)
-            tried[profile] = Run.of(servers, (each.action for each in self.run.moves), only=None)
-        again = tried[profile]
-        is_repeated = again.violated is not None or len(again.moves) == self.now
-        return is_repeated and again.violated not in rules_behind(name, profile)
+            replays.by_profile[profile] = Run.of(servers, iter(replays.actions), only=None)
+        again = replays.by_profile[profile]
+        is_repeated = again.violated is not None or len(again.moves) == len(replays.actions)
+        return is_repeated and rules_behind(name, profile).isdisjoint(replays.violated_in(again))
+
+
+class _Replays:
+    """A run with a violation in its last ``step``, under each profile that has been tried."""
+
+    def __init__(
+        self,
+        actions: Sequence[Action[EnvironmentEvent, Any]],
+        step: MonitoredStep | None,
+        by_profile: dict[Profile, Run[Any]],
+    ) -> None:
+        self.actions = actions
+        self.by_profile = by_profile
+        self._step = step
+
+    def violated_in(self, run: Run[Any]) -> list[str]:
+        """The name of the violation in ``run``, if any. Before a property that only restates a rule
+        come the rules that the step breaks: properties are checked first, and end the run."""
+        if run.violated is None:
+            return []
+        if (
+            self._step is None
+            or run.violated not in REPLACING
+            or len(run.moves) < len(self.actions)
+        ):
+            return [run.violated]
+        broken = run.checker.rules.copy().observe(self._step)
+        return [*(rule.id for rule, _ in broken), run.violated]
+
+
+def _is_contested(states: Sequence[NodeState]) -> bool:
+    """Whether a candidate has a rival of its term."""
+    terms = [each.current_term for each in states if isinstance(each.role, Candidate | Leader)]
+    return len({*terms}) < len(terms)
 
 
 def _is_sent_in(moves: range, sending: SentMessage[Any]) -> bool:

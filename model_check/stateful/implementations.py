@@ -3,19 +3,20 @@
 `OfStep` and `of_adapter.OfAdapter` differ in how they start servers (`_servers`), and how they
 confirm a violation (`_repeated`). Their base class builds the hypothesis `machine`, and starts a
 `CheckedCluster` for each example. Before the first example, it checks that the servers can commit
-at all (`_try_out`).
+at all (`_try_out`). After the last, it asks what the commands ask before a pass (`_doubts`).
 """
 
 from abc import ABC, abstractmethod
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import closing
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any
 
 from hypothesis import Phase, currently_in_test_context, settings
 from hypothesis.control import current_build_context
-from hypothesis.errors import FailedHealthCheck
+from hypothesis.errors import FailedHealthCheck, StopTest, UnsatisfiedAssumption
 
+from model_check.adequacy import Adequacy
 from model_check.kernel.contracts import ContractError
 from model_check.kernel.counterexample import replay
 from model_check.kernel.node import ExternalFailure
@@ -23,13 +24,19 @@ from model_check.raft.bounds import Bounds
 from model_check.raft.custom_events import EventDeclaration
 from model_check.raft.setup import Setup, StepSetup
 from model_check.raft.system import StepFunction
+from model_check.raft.vacuity import ruled_out, search_adequacy
 from model_check.simulator.core import CoreServers, Swarm
 from model_check.simulator.run import Run
 from model_check.simulator.servers import Servers
 from model_check.stateful.cluster import CheckedCluster, Source
+from model_check.stateful.database_key import DatabaseKey
 from model_check.stateful.rules import RaftMachine
+from model_check.stateful.tally import Tally
+from model_check.support.caller import HAS_KEYWORDS
+from model_check.support.deadline import Deadline
+from raft_ref import ApplyTurn, Restart
 from raft_ref.features import EXCLUSIVE
-from spec.monitor.fallbacks import fallbacks_for
+from spec.monitor.fallbacks import Fallbacks, fallbacks_for
 from spec.monitor.profiles import profile_named
 from spec.properties import RUN_PROPERTIES, properties_of
 from spec.rules import RULES_BY_ID, rules_of
@@ -39,8 +46,11 @@ if TYPE_CHECKING:
 
 __tracebackhide__ = True  # for pytest: a failure is about the servers, not about this code
 
+_APPLY_TURNS = 8
+"""Enough for a thread that applies to catch up in the run of `_complete`."""
 
-class RaftViolation(AssertionError, FailedHealthCheck):
+
+class FinalFailure(AssertionError, FailedHealthCheck):
     """A failure that ends the test at once: hypothesis never shrinks a failed health check."""
 
 
@@ -58,10 +68,13 @@ class ClusterSource(ABC):
     sizes: tuple[int, ...]
     is_tolerant: bool
     """Whether the user has named no profile; see `fallbacks_for`."""
+    allow_untested: frozenset[str] = field(default=frozenset(), kw_only=True)
+    """The main properties without whose test the user accepts a pass."""
     shrinks = True
 
     def __post_init__(self) -> None:
         self._is_tried = False
+        self._tally = Tally()
 
     @abstractmethod
     def _servers(self, setup: Setup, features: frozenset[str]) -> Servers[Any]:
@@ -73,15 +86,17 @@ class ClusterSource(ABC):
 
     def _failure(self, run: Run[Any]) -> AssertionError:
         """Return the exception for ``run``. Shortening is costly, so only an example that
-        hypothesis will show gets the full message. `RaftViolation` keeps hypothesis from shrinking.
+        hypothesis will show gets the full message. `FinalFailure` keeps hypothesis from shrinking.
         """
         # Imported here, since the text of a run needs the adapter protocol.
         from model_check.stateful.failure import failure_of
 
         if not is_searching():
             return AssertionError(failure_of(run, self._repeated, self._advice))
-        if not self.shrinks and Phase.shrink in settings().phases:  # as in any user's own settings
-            return RaftViolation(failure_of(run, self._repeated, self._advice))
+        # The run of `_complete` is no example. And a user's own settings usually ask for shrinking.
+        is_over = self._tally.is_over
+        if is_over or (not self.shrinks and Phase.shrink in settings().phases):
+            return FinalFailure(failure_of(run, self._repeated, self._advice))
         return AssertionError(f"violated: {run.violated}")
 
     def _advice(self, run: Run[Any], replay: Any) -> Iterable[str]:
@@ -98,7 +113,9 @@ class ClusterSource(ABC):
 
     def machine(self) -> type[RaftMachine]:
         """The hypothesis state machine that tests this implementation."""
-        return type(RaftMachine.__name__, (RaftMachine,), {"implementation": self})
+        # hypothesis adds this attribute to the digest by which it knows a test.
+        attributes = {"implementation": self, "_hypothesis_internal_add_digest": DatabaseKey()}
+        return type(RaftMachine.__name__, (RaftMachine,), attributes)
 
     def start(
         self, servers: int, spare: int, batch: int, features: Collection[str]
@@ -106,6 +123,9 @@ class ClusterSource(ABC):
         """Start a new cluster. The first call refuses a test that could find nothing."""
         voters = max(servers - spare, min(servers, 2))  # one voter alone may commit in memory
         shape = Bounds(servers=servers, voters=voters, max_entries=batch)
+        test = current_build_context().wrapped_test if currently_in_test_context() else None
+        if test is not self._tally.test:
+            self._begin(test)
         try:
             if not self._is_tried:
                 self._try_out()
@@ -115,14 +135,75 @@ class ClusterSource(ABC):
             self._explain(failed)
             raise
 
+    def _begin(self, test: object) -> None:
+        """Forget the examples of an earlier test of the same machine."""
+        self._tally = Tally(test)
+
+    def end(self, cluster: CheckedCluster, error: BaseException | None) -> None:
+        """See `model_check.stateful.rules.Implementation.end`."""
+        tally = self._tally
+        if error is not None:
+            is_discarded = isinstance(error, StopTest | UnsatisfiedAssumption)
+            tally.has_failed |= not is_discarded
+            return
+        tally.add(cluster)
+        tally.passed += 1
+        tally.is_over = not tally.has_failed and tally.passed == settings().max_examples
+        if not tally.is_over:
+            return
+        if any(each.untested for each in self._lacks()):
+            self._complete()
+        with HAS_KEYWORDS.set(True):
+            reasons = "; ".join(filter(None, self._doubts()))
+        if reasons:
+            raise FinalFailure(f"inconclusive: {reasons}")
+
+    def _doubts(self) -> Iterator[str]:
+        """Yield each reason why the examples, which violate nothing, do not amount to a pass."""
+        yield from (each.reason for each in self._lacks())
+        if question := self._tally.open_question:
+            yield f'{question} (in this test: profile="applied-reads")'
+
+    def _lacks(self) -> Iterator[Adequacy]:
+        """Yield what the runs have left untested."""
+        reached = self._tally.reached
+        yield search_adequacy(
+            self.setup,
+            reached | {"commit"} if "follower_commit" in reached else reached,
+            "raise max_examples or stateful_step_count",
+            allowed=self.allow_untested,
+            bounded=ruled_out(Bounds(servers=self.sizes[-1], max_term=2)),
+            unjudged=self._unjudged(),
+        )
+
+    def _unjudged(self) -> Mapping[str, Iterable[str]]:
+        """The properties that cannot be checked, each with the hidden fields that it reads."""
+        return {}
+
+    def _complete(self) -> None:
+        """Add a run with a contested election and with changes of the leader. Otherwise a test with
+        few examples would be inconclusive by chance."""
+        shape = Bounds(servers=self.sizes[-1])
+        with closing(self._cluster(shape, ())) as cluster:
+            cluster.compete(cluster.servers[0], cluster.servers[-1])
+            for server in (*cluster.servers, *cluster.servers):
+                for leader in cluster.leaders():  # it may refuse to vote while it leads
+                    cluster.occur(leader, Restart())
+                cluster.lead(server)
+                for _ in range(_APPLY_TURNS if ApplyTurn in cluster.events else 0):
+                    cluster.occur(server, ApplyTurn())
+            self._tally.add(cluster)
+
+    def _fallbacks(self) -> Fallbacks:
+        return fallbacks_for(None if self.is_tolerant else profile_named(self.setup.profile))
+
     def _cluster(self, shape: Bounds, features: Collection[str]) -> CheckedCluster:
         def servers(profile: str) -> Servers[Any]:
             setup = replace(self.setup, bounds=shape, profile=profile)
             return self._servers(setup, frozenset(features))
 
-        fallbacks = fallbacks_for(None if self.is_tolerant else profile_named(self.setup.profile))
         return CheckedCluster(
-            Source(servers, self._failure, self.setup.profile, fallbacks, self._explain)
+            Source(servers, self._failure, self.setup.profile, self._fallbacks(), self._explain)
         )
 
     def _try_out(self) -> None:
@@ -133,10 +214,7 @@ class ClusterSource(ABC):
                 return
             first = max(each.commit_index for each in cluster.states)
             for server in (*cluster.servers, *cluster.servers):
-                cluster.elect(server, ())
-                for requests in (0, 1, 0):
-                    cluster.replicate(server, requests, ())
-                    cluster.exchange(())
+                cluster.lead(server)
                 if any(each.commit_index > first for each in cluster.states):
                     return
             lack = "no entry was committed" if cluster.leaders() else "no leader was elected"
@@ -181,6 +259,26 @@ class OfStep(ClusterSource):
         # Of two drawn features that exclude each other, the first stays.
         on = self.required | features.difference(b for a, b in EXCLUSIVE if a in features)
         return CoreServers(setup, Swarm(features=on, required=self.required), on)
+
+    def _begin(self, test: object) -> None:
+        super()._begin(test)
+        if self.setup.named_core.is_own:
+            from model_check.raft.own_core import CALLED  # a plain step function needs no mutants
+
+            CALLED.discard(self.setup.mutant)
+
+    def _doubts(self) -> Iterator[str]:
+        yield from super()._doubts()
+        if self.setup.named_core.is_own:
+            from model_check.raft.own_core import CALLED, never_called  # as in `_begin`
+
+            mutant = self.setup.mutant or ""
+            yield "" if mutant in CALLED else never_called(mutant)
+        stated = self.setup.additions.stated
+        if stated.rules:
+            from model_check.proof.own_rules import why_unproved  # few tests need the prover
+
+            yield why_unproved(stated, Deadline())
 
     def _repeated(self, run: Run[Any]) -> AnyReplay:
         system = _only_for_violation(run).system()

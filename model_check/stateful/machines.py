@@ -10,6 +10,7 @@ from dataclasses import replace
 from difflib import get_close_matches
 from typing import TYPE_CHECKING, Any
 
+from model_check.adequacy import OF_SEARCH
 from model_check.raft.additions import NO_ADDITIONS, Additions
 from model_check.raft.bounds import ASYNC_DISK, Bounds
 from model_check.raft.named_core import NamedCore
@@ -45,6 +46,7 @@ def step_machine(
     only: Iterable[str] | None = None,
     ignore: Iterable[str] = (),
     profile: str | None = None,
+    allow_untested: Iterable[str] = (),
 ) -> type[RaftMachine]:
     """A state machine of hypothesis that tests ``step``, a function like `raft_ref.step`.
 
@@ -52,7 +54,8 @@ def step_machine(
     ``hypothesis.stateful.run_state_machine_as_test``. After each step of a server, it asserts all
     properties and rules that apply. A failure is an `AssertionError` that lists a short run.
     Shrinking by hypothesis can take a minute. With ``phases=[Phase.generate]`` in its settings,
-    the run is only shortened by a faster method.
+    the run is only shortened by a faster method. If no example fails, the test still fails as
+    ``inconclusive`` where ``raft-ref check`` would: see docs/how-to/use-the-core.md.
 
     Args:
         step: the function to test.
@@ -70,6 +73,8 @@ def step_machine(
         ignore: those not to assert.
         profile: the name or file of the deviations from the rules that are allowed. By default,
             the harmless ones that ``raft-ref check`` tolerates; ``strict`` allows none.
+        allow_untested: the main properties that may have had no chance to fail, as for
+            ``--allow-untested``.
 
     Raises:
         ImportError: if hypothesis is not installed.
@@ -95,7 +100,9 @@ def step_machine(
         replace(setup, mutant=mutant) if step is None else StepSetup.like(setup, step, additions)
     )
     sizes = checked_sizes((additions.stated.sizes or SIZES) if servers is None else servers)
-    return OfStep(setup, sizes, profile is None, required, drawn, step).machine()
+    allowed = checked_untested(allow_untested)
+    source = OfStep(setup, sizes, profile is None, required, drawn, step, allow_untested=allowed)
+    return source.machine()
 
 
 def require_hypothesis() -> None:
@@ -123,6 +130,12 @@ def checked_sizes(servers: Any) -> tuple[int, ...]:
             f"servers must be a number from 1 to {MOST_SERVERS}, or several, not {servers!r}"
         )
     return tuple(sorted({*sizes}))
+
+
+def checked_untested(given: Iterable[str], known: Collection[str] = OF_SEARCH) -> frozenset[str]:
+    """The names that the argument ``allow_untested`` gives, as a list or with commas."""
+    names = [each.strip() for each in given.split(",")] if isinstance(given, str) else given
+    return _names("allow_untested", names, known)
 
 
 def _names(argument: str, given: object, known: Collection[str]) -> frozenset[str]:

@@ -6,12 +6,13 @@ on a new process. Its base class, in `implementations`, has the rest of the test
 """
 
 import warnings
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from contextlib import closing
 from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import Any
 
+from model_check.adequacy import Adequacy
 from model_check.kernel.node import ExternalFailure
 from model_check.raft.bounds import Bounds
 from model_check.raft.setup import Setup
@@ -28,7 +29,10 @@ from model_check.stepped.self_test.fixed_size import describe_undeclared_size, u
 from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.servers.confirmation import confirmed
 from model_check.stepped.setup import AdapterSetup, unjudged
+from model_check.stepped.unreported import unreported
 from raft_ref.features import MEMBERSHIP
+from raft_ref.support.text import printable
+from spec.monitor.fallbacks import Fallbacks, with_conditional
 from spec.monitor.profiles import profile_named
 from spec.properties import FIGURE_3
 
@@ -62,6 +66,21 @@ class OfAdapter(ClusterSource):
             raise AssertionError(f"inconclusive: {describe_undeclared_size(size)}")
         super()._try_out()
 
+    def _fallbacks(self) -> Fallbacks:
+        return with_conditional(super()._fallbacks())
+
+    def _doubts(self) -> Iterator[str]:
+        yield from map(printable, self._init.unconfirmed)
+        yield from super()._doubts()
+
+    def _lacks(self) -> Iterator[Adequacy]:
+        yield from super()._lacks()
+        setup = replace(self._for_adapter(self.setup), allow_untested=self.allow_untested)
+        yield unreported(setup, self._tally.reached)
+
+    def _unjudged(self) -> Mapping[str, Iterable[str]]:
+        return unjudged(self._for_adapter(self.setup).space, self._hidden)
+
     def _advice(self, run: Run[Any], replay: Any) -> Iterable[str]:
         return replay_advice(self._for_adapter(run.servers.setup), replay)
 
@@ -82,7 +101,7 @@ class OfAdapter(ClusterSource):
         return confirmed(self._for_adapter(run.servers.setup), run).run
 
     def _check_observed(self, cluster: CheckedCluster) -> None:
-        hidden = cluster.unobserved
+        hidden = self._hidden = cluster.unobserved
         if "disk" not in hidden and self.sizes[0] == 1:
             raise ValueError("servers: with an asynchronous disk, give at least 2")
         space = self._for_adapter(self.setup).space

@@ -8,6 +8,7 @@ or an adapter. The properties are asserted by the `CheckedCluster`, after each a
 ``@invariant`` would miss a violation that the same rule repairs.
 """
 
+import sys
 from collections.abc import Callable, Collection, Sequence
 from functools import cache
 from itertools import combinations
@@ -116,6 +117,10 @@ class Implementation(Protocol):
         ``spare`` servers start as non-members. A message has at most ``batch`` entries, if that can
         be chosen."""
 
+    def end(self, cluster: CheckedCluster, error: BaseException | None) -> None:
+        """Note an example that has ended with ``error``, or has passed. After the last one, fail
+        the test if it is inconclusive."""
+
 
 class RaftMachine(RuleBasedStateMachine):
     """A cluster of `implementation`. In all rules, ``absent`` servers get and send no message."""
@@ -131,6 +136,10 @@ class RaftMachine(RuleBasedStateMachine):
         phases = [each for each in usual.phases if each not in skipped]
         cls.TestCase.settings = settings(usual, phases=phases, report_multiple_bugs=False)
 
+    def __init__(self) -> None:
+        super().__init__()
+        self._earlier_error = sys.exception()
+
     @initialize(
         servers=sizes,
         spare=st.integers(0, 2),
@@ -142,11 +151,16 @@ class RaftMachine(RuleBasedStateMachine):
         self.cluster = self.implementation.start(servers, spare, batch, features)
 
     def teardown(self) -> None:
-        """End the servers, and count their milestones in the statistics of hypothesis."""
-        if hasattr(self, "cluster"):
-            self.cluster.close()
-            for name in self.cluster.reached() if currently_in_test_context() else ():
+        """End the servers, and count their milestones, also in the statistics of hypothesis."""
+        if not hasattr(self, "cluster"):
+            return
+        self.cluster.close()
+        if currently_in_test_context():
+            for name in self.cluster.reached():
                 event(f"reached {name}")
+            # hypothesis calls this in a ``finally`` clause, and does not pass the outcome on.
+            error = sys.exception()
+            self.implementation.end(self.cluster, None if error is self._earlier_error else error)
 
     # --- single events -------------------------------------------------------------------------
 
@@ -216,10 +230,7 @@ class RaftMachine(RuleBasedStateMachine):
     @rule(server=servers, rival=servers, hops=hops)
     def compete(self, server: NodeId, rival: NodeId, hops: int | None) -> None:
         """Two servers stand for election at once."""
-        since = self.cluster.now
-        self.timeout(server)
-        self.timeout(rival)
-        self.cluster.exchange((), since=since, hops=hops)
+        self.cluster.compete(server, rival, hops)
 
     @rule(requests=requests, absent=groups, hops=hops)
     def replicate(self, requests: int, absent: Group, hops: int | None) -> None:

@@ -8,6 +8,7 @@ instead of options, or by pytest's plugin. Each has a table of words for the adv
 """
 
 import os
+from contextvars import ContextVar
 
 from raft_ref.entry import FROM_PLUGIN, WITH_KEYWORDS
 
@@ -38,10 +39,12 @@ KEYWORDS = {
 PLUGIN = COMMAND_LINE | dict.fromkeys(
     ("allow-untested", "allow-unreported"), "--raft-allow-untested {0}"
 )
+HAS_KEYWORDS = ContextVar("HAS_KEYWORDS", default=False)
+"""Set by a stateful test, which runs in its caller's process."""
 
 
 def for_caller(key: str, *arguments: str) -> str:
     """Return the words for ``key`` that suit the caller of this process."""
     options = PLUGIN if os.environ.get(FROM_PLUGIN) else COMMAND_LINE
-    words = KEYWORDS if os.environ.get(WITH_KEYWORDS) else options
+    words = KEYWORDS if HAS_KEYWORDS.get() or os.environ.get(WITH_KEYWORDS) else options
     return words[key].format(*arguments)

@@ -19,6 +19,7 @@ from model_check.stepped.protocol.core import COMMAND
 from spec.monitor.profiles import profile_named
 from spec.monitor.run import rule_violations
 from tests.support import in_process
+from tests.support.lagging_reads import lagging_options
 from tests.support.paths import TESTS
 from tests.support.plans import PLAIN, Prepared
 from tests.support.untested import UNTESTED
@@ -147,27 +148,10 @@ def adapter_in_process(monkeypatch):
     monkeypatch.setattr(Adapter, "start", in_process.start)
 
 
-LAGGING = """
-from dataclasses import replace
-
-from raft_ref import Leader
-from raft_ref.commit import apply_committed as original
-
-
-def apply_committed(state):
-    if not isinstance(state.role, Leader) or state.commit_index < 2:
-        return original(state)
-    done = original(replace(state, commit_index=max(state.commit_index - 1, state.last_applied)))
-    return replace(done, state=replace(done.state, commit_index=state.commit_index))
-"""
-
-
 @pytest.mark.expensive
 def test_a_read_at_the_applied_index_is_neither_reported_nor_passed(tmp_path, capsys) -> None:
-    (mutant := tmp_path / "lagging.py").write_text(LAGGING)
-    options = [f"mutant={mutant}:apply_committed", "reads=index", "noop=true"]
     command = ["conform", "play", "--schedules", "random", "--walks", "20", UNTESTED]
-    command += [f"--option={option}" for option in options]
+    command += [f"--option={name}={value}" for name, value in lagging_options(tmp_path).items()]
     assert run([*command, "--", *COMMAND]) == 4
     assert "--profile applied-reads" in " ".join(capsys.readouterr().out.split())
     assert run([*command, "--profile", "applied-reads", "--", *COMMAND]) == 0

@@ -46,6 +46,12 @@ def test_the_stateful_test_takes_the_rule_and_the_size(tmp_path):
     run_state_machine_as_test(machine, settings=FEW)
 
 
+def test_the_stateful_test_passes_only_if_the_rule_is_proved_safe(tmp_path):
+    machine = step_machine(mutant=mutant_of(tmp_path, SOURCE.replace(", servers=3", "")))
+    with pytest.raises(AssertionError, match=r"^inconclusive: .*COMMIT-CLAIMED is not proved safe"):
+        run_state_machine_as_test(machine, settings=FEW)
+
+
 def test_the_stateful_test_reports_a_breach(tmp_path):
     machine = step_machine(mutant=mutant_of(tmp_path, TOO_STRICT))
     with pytest.raises(AssertionError, match="the variant's own rule"):
