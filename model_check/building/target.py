@@ -151,6 +151,10 @@ class Target(ABC):
         """Return the paths that may be files of its program, besides the words of its command."""
         return []
 
+    def python_files(self) -> list[Path]:
+        """Return the user's modules that its adapter may import, if that is a Python program."""
+        return []
+
     def release(self, version: str, settings: Adapter, session: BuildSession) -> tuple[str, ...]:
         """Return the command of a ``version`` that one of its known bugs names."""
         raise TargetError(f"{self.description} has no version {version}")

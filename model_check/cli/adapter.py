@@ -13,7 +13,7 @@ from model_check.cli.adapter_guide import guide_text
 from model_check.cli.adapter_new import new_command
 from model_check.cli.answers import give_answer
 from model_check.cli.options.adapter import AdapterOptions, refuse_bad_options
-from model_check.cli.options.common import json_option
+from model_check.cli.options.common import answer_html_option, json_option
 from model_check.cli.options.groups import group_field, pass_options
 from model_check.cli.options.project import chosen
 from model_check.cli.options.settings import settings_field
@@ -60,7 +60,10 @@ class _TestOptions:
 @verbose_option
 @pass_options(_TestOptions)
 @json_option
-def self_test_command(options: _TestOptions, /, *, json_path: Path | None) -> int:
+@answer_html_option
+def self_test_command(
+    options: _TestOptions, /, *, json_path: Path | None, html_path: Path | None
+) -> int:
     """Test an adapter, not the Raft behind it.
 
     COMMAND starts the adapter. A few runs cause each event. They are repeated in a new process,
@@ -75,7 +78,9 @@ def self_test_command(options: _TestOptions, /, *, json_path: Path | None) -> in
     if (target := options.adapter.target).has_threads and target.has_own_adapter:
         from model_check.cli.conform_threads import self_test_threads  # few tests need it
 
-        return self_test_threads(target, options.adapter.unbuilt(options.bounds.servers), json_path)
+        return self_test_threads(
+            target, options.adapter.unbuilt(options.bounds.servers), json_path, html_path
+        )
     adapter = options.adapter.with_servers(options.bounds.servers)
     adapter = replace(adapter, voters=options.bounds.voters)
     with long_phase(WithSpeed("testing the adapter")):
@@ -85,7 +90,9 @@ def self_test_command(options: _TestOptions, /, *, json_path: Path | None) -> in
         result = result if chosen("servers") else with_five_servers(result)
         visible = visibility_after(result)
     answer = adapter_test_answer(result, visible)
-    return give_answer(answer, self_test_report(result, visible), json_path=json_path)
+    return give_answer(
+        answer, self_test_report(result, visible), json_path=json_path, html_path=html_path
+    )
 
 
 @adapter_command.command("protocol")

@@ -63,7 +63,7 @@ from model_check.plan.watchdog import watchdog
 from model_check.raft.additions import usual_size
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import CheckResult, Setup, check
-from model_check.raft.fallbacks import check_with_fallbacks
+from model_check.raft.fallbacks import check_with_fallbacks, core_fallbacks
 from model_check.raft.mutant_run import means_of
 from model_check.raft.mutants.catalogue import ALL_MUTANTS, breaking
 from model_check.raft.own_core import CALLED, never_called
@@ -71,7 +71,6 @@ from model_check.raft.vacuity import exploration_adequacy
 from model_check.stepped.schedules.writer import core_schedule_text
 from model_check.support.deadline import enforced
 from raft_ref.features import NEEDS
-from spec.monitor.fallbacks import fallbacks_for
 from spec.monitor.profiles import PAPER, Profile
 from spec.rules import RULES_BY_ID
 
@@ -288,9 +287,7 @@ def _explore(options: CheckOptions, setup: Setup, budget: Budget) -> CheckResult
     if options.graph_path is not None:
         _write_graph(setup, options.graph_path, budget)
     CALLED.clear()
-    # A mutant that is meant to break a rule must not be exempted by an automatic deviation.
-    shows_rule = any(each.breaks for each in ALL_MUTANTS.values() if each.id == setup.mutant)
-    fallbacks = () if shows_rule else fallbacks_for(options.profile)
+    fallbacks = core_fallbacks(setup.named_core, options.profile)
     with live_progress(STARTING) as on_progress, enforced(budget.deadline):
         try:
             return check_with_fallbacks(

@@ -10,7 +10,12 @@ from pathlib import Path
 import click
 
 from model_check.cli.answers import give_answer
-from model_check.cli.options.common import refuse_to_share_stdout, report_option, show_option
+from model_check.cli.options.common import (
+    answer_html_option,
+    refuse_to_share_stdout,
+    report_option,
+    show_option,
+)
 from model_check.cli.options.groups import pass_options
 from model_check.cli.output import readable
 from model_check.cli.saved_runs import ReplayedCore, replay_saved, report_in
@@ -31,9 +36,16 @@ from model_check.stepped.schedules.parser import ScheduleError, parse_text_sched
 @verbose_option
 @show_option
 @report_option(REPLAY_REPORT)
+@answer_html_option
 @pass_options(ReplayedCore)
 def check_replay_command(
-    replayed: ReplayedCore, /, *, path: Path, show: Rendering, json_path: Path | None
+    replayed: ReplayedCore,
+    /,
+    *,
+    path: Path,
+    show: Rendering,
+    json_path: Path | None,
+    html_path: Path | None,
 ) -> int:
     """Replay the counterexample of a report on the core or mutant that it names, as that is now.
 
@@ -49,7 +61,11 @@ def check_replay_command(
     verdict = _verdict(saved, run)
     answer = replay_answer(saved, run, verdict)
     code = give_answer(
-        answer, replay_report(run, verdict), json_path=json_path, to_stderr=show != "table"
+        answer,
+        replay_report(run, verdict),
+        json_path=json_path,
+        html_path=html_path,
+        to_stderr=show != "table",
     )
     if run.violation is not None:
         export_run(saved.setup, run, show)

@@ -95,7 +95,9 @@ def replay_threads(target: Target, name: str, options: CheckOptions, sinks: Sink
     return sinks.write(check.replay_bug(bugs[name]))
 
 
-def self_test_threads(target: Target, settings: Adapter, json_path: Path | None) -> int:
+def self_test_threads(
+    target: Target, settings: Adapter, json_path: Path | None, html_path: Path | None
+) -> int:
     """Test a user's adapter by runs without faults, and return the exit code."""
     _require_applicable(target)
     options = CheckOptions(settings=settings, keeps_servers=bool(chosen("servers")))
@@ -112,7 +114,7 @@ def self_test_threads(target: Target, settings: Adapter, json_path: Path | None)
         kinds={},
         visibility=None,
     )
-    return give_answer(answer, report, json_path=json_path)
+    return give_answer(answer, report, json_path=json_path, html_path=html_path)
 
 
 def _require_applicable(target: Target) -> None:

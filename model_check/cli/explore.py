@@ -16,8 +16,9 @@ from urllib.parse import urlencode
 
 import click
 
+from model_check.adequacy import OF_RECORDING
 from model_check.cli.exit_codes import EXIT_CODES
-from model_check.cli.explore_saved import open_on_core, remark_on_ending
+from model_check.cli.explore_saved import open_on_core, pages_of_core, remark_on_ending
 from model_check.cli.options.adapter import option_pairs, refuse_bad_options
 from model_check.cli.options.building import build_session
 from model_check.cli.options.groups import (
@@ -29,10 +30,11 @@ from model_check.cli.options.groups import (
 )
 from model_check.cli.options.library import LibraryOptions
 from model_check.cli.options.profile import PAPER_OR_HARMLESS, profile_option
+from model_check.cli.options.untested import untested_option
 from model_check.cli.options.usage import given
 from model_check.cli.output import readable
 from model_check.cli.saved_runs import ReplayedCore, read_schedule
-from model_check.cli.trace import PROFILE_OF
+from model_check.cli.trace import incomplete_option, reporting_full_disk
 from model_check.cli.wire import corrections_in
 from model_check.explorer.address import MOST_SERVERS, ClusterAddress, RunAddress
 from model_check.explorer.answers import ExplorerPages
@@ -49,21 +51,23 @@ from model_check.stepped.exploring.learner import Learner
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.protocol.schedule import NetworkPart, Schedule
 from model_check.stepped.schedules.steps import TextSchedule
+from model_check.trace.check import check_trace
 from model_check.trace.files import TraceFormat, read_trace
 from model_check.trace.steps import TraceError
 from model_check.wire.files import read_and_check_wire
-from spec.monitor.fallbacks import fallbacks_for
-from spec.monitor.profiles import PROFILES, Profile
+from model_check.wire.report import wire_report
+from spec.monitor.fallbacks import fallbacks_for, with_conditional
+from spec.monitor.profiles import Profile
 
 _MODES = {
     "command": {"replay", "profile", "option", "servers", "network", "at"},
-    "trace": {"format", "profile", "at"},
-    "wire": {"fields", "at"},
-    "replay": {"core", "mutant", "at"},
-    "mutant": {"servers", "network", "at"},
-    "core": {"servers", "network", "at"},
+    "trace": {"format", "profile", "incomplete", "allow_untested", "at"},
+    "wire": {"fields", "allow_untested", "at"},
+    "replay": {"core", "mutant", "profile", "at"},
+    "mutant": {"servers", "network", "profile", "at"},
+    "core": {"servers", "network", "profile", "at"},
     "open": set(),
-    "at": set(),
+    "at": {"profile"},
 }
 """Each parameter that says what to explore, with the parameters that may accompany it."""
 _LINK_CAPACITY = 99
@@ -116,6 +120,8 @@ class _Subject(LibraryOptions):
         default="raft-ref",
         help="Format of the trace.",
     )
+    incomplete: bool = parameter_field(incomplete_option)
+    allow_untested: frozenset[str] = parameter_field(untested_option(OF_RECORDING))
     profile: Profile | None = parameter_field(profile_option(PAPER_OR_HARMLESS))
     option: tuple[tuple[str, str], ...] = option_field(
         "--option",
@@ -125,7 +131,11 @@ class _Subject(LibraryOptions):
         help="Pass an option to the adapter; may be repeated.",
     )
     servers: int = option_field(
-        "--servers", type=click.IntRange(1, MOST_SERVERS), default=3, help="Number of servers."
+        "--servers",
+        type=click.IntRange(1, MOST_SERVERS),
+        default=3,
+        show_default="3, or as the variant declares",
+        help="Number of servers.",
     )
     network: NetworkName = option_field(
         "--network",
@@ -184,7 +194,7 @@ def _refuse_mixtures(names: set[str]) -> None:
     mode = next((name for name in _MODES if name in names), "")
     if others := names - {mode} - _MODES.get(mode, {"servers", "network"}):
         chosen = {"": "the reference core", "command": "an adapter"}.get(mode, f"--{mode}")
-        raise click.UsageError(f"--{min(others)} does not go with {chosen}")
+        raise click.UsageError(f"--{min(others).replace('_', '-')} does not go with {chosen}")
     if "replay" in names and names & {"servers", "network"}:
         raise click.UsageError("a schedule names its servers and its network itself")
     if "at" in names and mode != "command" and names & {"servers", "network"}:
@@ -209,17 +219,18 @@ def _require_named_core(first: RunAddress, replayed: ReplayedCore) -> None:
 
 
 def _arguments(subject: _Subject, chosen: set[str]) -> Iterator[str]:
-    """Yield the command-line arguments that open the same adapter, trace or wire again."""
-    single = {
+    """Yield the command-line arguments that go with an address to open it again."""
+    single: dict[str, object] = {
         "fields": subject.fields,
         "format": subject.format,
-        "network": subject.network,
-        "replay": subject.replay,
-        "servers": subject.servers,
         "wire": subject.wire,
     }
+    if subject.has_adapter:  # the address has these for a core
+        single |= {"network": subject.network, "replay": subject.replay, "servers": subject.servers}
     yield from (f"--{name}={value}" for name, value in single.items() if name in chosen)
     yield from (f"--trace={path}" for path in subject.trace)
+    yield from ["--incomplete"] if subject.incomplete else []
+    yield from (f"--allow-untested={name}" for name in sorted(subject.allow_untested))
     yield from (f"--option={name}={value}" for name, value in subject.option)
     if subject.profile is not None and "profile" in chosen:
         yield f"--profile={subject.profile.name}"
@@ -234,12 +245,12 @@ def _beginning(subject: _Subject, arguments: list[str]) -> tuple[ExplorerPages, 
     if subject.trace:
         return _of_trace(subject, arguments)
     if subject.wire is not None:
-        return _of_wire(subject.wire, subject.fields, arguments)
+        return _of_wire(subject.wire, subject, arguments)
     if subject.replay is not None:
-        return open_on_core(subject.replay, subject.replayed)
+        return open_on_core(subject.replay, subject.replayed, subject.profile, arguments)
     named = subject.replayed.given()
     cluster = {"servers": subject.servers, "network": subject.network}
-    pages = ExplorerPages(own=named)
+    pages = pages_of_core(named, subject.profile, arguments)
     options = {it: cluster[it] for it in cluster if given(it)}
     if subject.open or (named.mutant and not named.is_own and not options):
         return pages, urlencode({"open": subject.open or named.mutant})
@@ -261,9 +272,10 @@ def _of_adapter(subject: _Subject, arguments: list[str]) -> tuple[ExplorerPages,
     except AdapterFailed as failed:
         refuse_bad_options(setup.adapter, failed)
         raise
-    fallbacks = fallbacks_for(subject.profile or target.limiting_profile)
+    fallbacks = with_conditional(fallbacks_for(subject.profile or target.limiting_profile))
     servers = replace(adapter_subject(setup, learner), fallbacks=fallbacks)
     pages = ExplorerPages(given={"adapter": servers}, arguments=arguments)
+    pages.inputs.add([*setup.adapter.named_files, *target.python_files()])
     played = on_adapter(schedule, setup)
     first = pages.address_of(ClusterAddress(of="adapter"), played.actions)
     remark_on_ending(pages, first, schedule, played.unmet)
@@ -271,18 +283,26 @@ def _of_adapter(subject: _Subject, arguments: list[str]) -> tuple[ExplorerPages,
 
 
 def _of_trace(subject: _Subject, arguments: list[str]) -> tuple[ExplorerPages, str]:
-    with readable():
-        trace = read_trace(files_in(subject.trace), subject.format)
-    profile = subject.profile or PROFILES[PROFILE_OF[subject.format]]
-    run = traced_run(trace, profile, fallbacks_for(subject.profile))
-    pages = ExplorerPages(given={"trace": run}, arguments=arguments)
+    with readable(), reporting_full_disk():
+        paths = files_in(subject.trace)
+        verdict = check_trace(
+            read_trace(paths, subject.format),
+            subject.format,
+            profile=subject.profile,
+            is_incomplete=subject.incomplete,
+            allow_untested=subject.allow_untested,
+        )
+    pages = ExplorerPages(given={"trace": traced_run(verdict)}, arguments=arguments)
+    pages.inputs.add(paths)
     return pages, str(pages.address_of(ClusterAddress(of="trace"), ()))
 
 
-def _of_wire(path: Path, fields: Path | None, arguments: list[str]) -> tuple[ExplorerPages, str]:
+def _of_wire(path: Path, subject: _Subject, arguments: list[str]) -> tuple[ExplorerPages, str]:
     with readable(path):
-        wire, verdict = read_and_check_wire(path, corrections_in(fields))
+        wire, verdict = read_and_check_wire(path, corrections_in(subject.fields))
     if wire is None:
         raise click.ClickException(verdict.reasons[0])
-    pages = ExplorerPages(given={"wire": wire_run(wire, verdict)}, arguments=arguments)
+    run = wire_run(wire, wire_report([verdict], subject.allow_untested))
+    pages = ExplorerPages(given={"wire": run}, arguments=arguments)
+    pages.inputs.add(filter(None, (path, subject.fields)))
     return pages, str(pages.address_of(ClusterAddress(of="wire"), ()))

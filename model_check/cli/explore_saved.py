@@ -19,14 +19,32 @@ from model_check.explorer.answers import ExplorerPages
 from model_check.explorer.moves import AddressError
 from model_check.explorer.run import SubjectAction
 from model_check.explorer.schedules import on_core, why_not_shown
+from model_check.raft.identity import core_files
 from model_check.raft.named_core import NamedCore
+from model_check.raft.variants import files_of
 from model_check.stepped.protocol.schedule import Schedule
 from model_check.stepped.schedules.steps import TextSchedule
 from raft_ref.support.text import printable
+from spec.monitor.profiles import Profile, profile_named
 
 
-def open_on_core(path: Path, replayed: ReplayedCore) -> tuple[ExplorerPages, str]:
-    """Return the pages for the core that a file names, and the query string of its run.
+def pages_of_core(
+    named: NamedCore, profile: Profile | None, arguments: Sequence[str]
+) -> ExplorerPages:
+    """Return the pages for a core, which watch the files of its code."""
+    pages = ExplorerPages(own=named, profile=profile, arguments=arguments)
+    pages.inputs.add([*core_files(), *files_of(named)])
+    return pages
+
+
+def open_on_core(
+    path: Path,
+    replayed: ReplayedCore,
+    profile: Profile | None = None,
+    arguments: Sequence[str] = (),
+) -> tuple[ExplorerPages, str]:
+    """Return the pages for the core that a file names, and the query string of its run. Without a
+    ``profile``, the run of a report is judged by that of its check.
 
     Raises:
         AddressError: if that core does not take the run.
@@ -37,11 +55,14 @@ def open_on_core(path: Path, replayed: ReplayedCore) -> tuple[ExplorerPages, str
     if isinstance(saved, SavedReport):
         named = saved.setup.named_core
         advice = ""
+        if profile is None and saved.setup.rules:
+            profile = profile_named(saved.setup.profile)
+            arguments = [*arguments, f"--profile={profile.name}"]
     else:
         saved = replayed.of_schedule(saved, path)
         named = NamedCore.among(saved.options)
         advice = NAME_THE_CORE if named.is_reference else ""
-    pages = ExplorerPages(own=named)
+    pages = pages_of_core(named, profile, arguments)
     try:
         cluster, played = on_core(saved)
         first = _address_of(pages, cluster, played.actions)

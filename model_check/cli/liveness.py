@@ -208,7 +208,12 @@ def conform_liveness_command(options: _AdapterTableOptions, /) -> int:
     except AdapterFailed as failed:
         refuse_bad_options(adapter, failed)
         report = failure_report("conform liveness", failed)
-        return give_answer(failure_answer(adapter, failed), report, json_path=options.json_path)
+        index = options.html_path and options.html_path / "index.html"
+        if index is not None:
+            with saving(index):
+                index.parent.mkdir(parents=True, exist_ok=True)
+        answer = failure_answer(adapter, failed)
+        return give_answer(answer, report, json_path=options.json_path, html_path=index)
 
 
 class _TableRequest(NamedTuple):

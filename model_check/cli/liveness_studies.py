@@ -14,7 +14,7 @@ import click
 from model_check.cli.answers import give_answer
 from model_check.cli.liveness import mutant_option
 from model_check.cli.options.budget import deadline_of, max_seconds_option
-from model_check.cli.options.common import id_option, json_option, with_ids
+from model_check.cli.options.common import answer_html_option, id_option, json_option, with_ids
 from model_check.cli.options.groups import option_field, parameter_field, pass_options
 from model_check.cli.options.settings import NETWORK, completed_setup, settings_field
 from model_check.cli.options.values import CountOption
@@ -54,6 +54,7 @@ from model_check.support.deadline import Deadline, enforced
 @max_seconds_option
 @pass_options(Spreading)
 @json_option
+@answer_html_option
 def known_command(
     spreading: Spreading,
     /,
@@ -61,6 +62,7 @@ def known_command(
     ids: tuple[str, ...],
     max_seconds: float | None,
     json_path: Path | None,
+    html_path: Path | None,
 ) -> int:
     """Reproduce the known failures of liveness, and their cures. With --id, show the lassos.
 
@@ -73,7 +75,9 @@ def known_command(
     )
     found = list(zip(chosen, cells, strict=False))
     answer = known_answer(found, deadline.ended, shows_runs=bool(ids))
-    return give_answer(answer, known_report(found, deadline.ended), json_path=json_path)
+    return give_answer(
+        answer, known_report(found, deadline.ended), json_path=json_path, html_path=html_path
+    )
 
 
 @click.command("mutants liveness")
@@ -81,6 +85,7 @@ def known_command(
 @max_seconds_option
 @pass_options(Spreading)
 @json_option
+@answer_html_option
 def liveness_mutants_command(
     spreading: Spreading,
     /,
@@ -88,6 +93,7 @@ def liveness_mutants_command(
     ids: tuple[str, ...],
     max_seconds: float | None,
     json_path: Path | None,
+    html_path: Path | None,
 ) -> int:
     """Check the mutants that keep safety and cost liveness. With --id, show the runs.
 
@@ -114,7 +120,7 @@ def liveness_mutants_command(
         by_step=[*map(step_bug_part, by_step)],
     )
     answer = liveness_mutants_answer(runs, by_step, deadline.ended, shows_runs=bool(ids))
-    return give_answer(answer, report, json_path=json_path)
+    return give_answer(answer, report, json_path=json_path, html_path=html_path)
 
 
 def run_liveness_bugs(
@@ -149,8 +155,14 @@ class _DeadEndOptions:
 @pass_options(_DeadEndOptions)
 @max_seconds_option
 @json_option
+@answer_html_option
 def dead_ends_command(
-    options: _DeadEndOptions, /, *, max_seconds: float | None, json_path: Path | None
+    options: _DeadEndOptions,
+    /,
+    *,
+    max_seconds: float | None,
+    json_path: Path | None,
+    html_path: Path | None,
 ) -> int:
     """Is a commit always still possible? Assumes no timing and no fairness.
 
@@ -163,4 +175,6 @@ def dead_ends_command(
     deadline = deadline_of(max_seconds)
     with live_status("exploring"), enforced(deadline):
         found = find_dead_ends(setup, Budget(deadline=deadline), options.max_edges)
-    return give_answer(dead_ends_answer(found), dead_ends_report(found), json_path=json_path)
+    return give_answer(
+        dead_ends_answer(found), dead_ends_report(found), json_path=json_path, html_path=html_path
+    )

@@ -6,7 +6,7 @@ import click
 
 from model_check.cli.answers import give_answer
 from model_check.cli.options.budget import deadline_of, max_seconds_option
-from model_check.cli.options.common import id_option, json_option, with_ids
+from model_check.cli.options.common import answer_html_option, id_option, json_option, with_ids
 from model_check.cli.series import in_turn
 from model_check.rules.answer import membership_answer
 from model_check.rules.membership import CASES, MEMBERSHIP_RULES, explore_case
@@ -17,8 +17,13 @@ from model_check.rules.report import membership_report
 @id_option
 @max_seconds_option
 @json_option
+@answer_html_option
 def membership_command(
-    *, ids: tuple[str, ...], max_seconds: float | None, json_path: Path | None
+    *,
+    ids: tuple[str, ...],
+    max_seconds: float | None,
+    json_path: Path | None,
+    html_path: Path | None,
 ) -> int:
     """Take each rule of membership away from each variant of the protocol: what breaks?
 
@@ -31,4 +36,6 @@ def membership_command(
     deadline = deadline_of(max_seconds)
     runs = dict(zip(cases, in_turn(cases, "{}", explore_case, deadline), strict=False))
     answer = membership_answer(runs, len(cases), deadline.ended)
-    return give_answer(answer, membership_report(runs, deadline.ended), json_path=json_path)
+    return give_answer(
+        answer, membership_report(runs, deadline.ended), json_path=json_path, html_path=html_path
+    )

@@ -74,7 +74,7 @@ def mutants_command(
         from model_check.pages.pages import write_mutants
 
         with saving(html_path):
-            write_mutants(runs, html_path)
+            write_mutants(runs, answer, html_path)
     return exit_code
 
 

@@ -15,7 +15,7 @@ from msgspec.structs import replace
 
 from model_check.cli.answers import give_answer
 from model_check.cli.options.budget import deadline_of, max_seconds_option
-from model_check.cli.options.common import jobs_option, json_option, only_known
+from model_check.cli.options.common import answer_html_option, jobs_option, json_option, only_known
 from model_check.cli.options.usage import given, refuse
 from model_check.cli.prove_adapter import ProveGroup, adapter_command
 from model_check.cli.prove_additions import prove_with_additions, refuse_for_variant
@@ -139,6 +139,7 @@ def _only_assumed(context: object, option: object, names: tuple[str, ...]) -> tu
 @core_option
 @verbose_option
 @json_option
+@answer_html_option
 @click.pass_context
 def prove_command(
     context: click.Context,
@@ -155,6 +156,7 @@ def prove_command(
     mutant: str | None,
     core: str | None,
     json_path: Path | None,
+    html_path: Path | None,
 ) -> int:
     """Prove that your Raft in Python, or the core, keeps Raft's properties.
 
@@ -196,9 +198,9 @@ def prove_command(
             additions, {**beyond, "--extended": extended, f"--solver {solver}": solver != "z3"}
         )
         options = ProofOptions(workers=jobs, seed=seed)
-        return prove_with_additions(subject, additions, options, deadline, json_path)
+        return prove_with_additions(subject, additions, options, deadline, json_path, html_path)
     if result := _of_variant(subject, chosen, solvers, jobs, deadline, seed):
-        return give_answer(*result, json_path=json_path)
+        return give_answer(*result, json_path=json_path, html_path=html_path)
     of_core = None
     if mutant or core or not (rules_only or properties or rules or invariants):
         features = frozenset(PROVED_FEATURES if extended_theory else FIXED_FEATURES)
@@ -231,7 +233,7 @@ def prove_command(
             summary = progress_summary(progress)
         answer = theorem_answer(safety, proof, answer, summary)
         answer = with_consequence(answer, safety, deadline)
-    return give_answer(answer, report, json_path=json_path)
+    return give_answer(answer, report, json_path=json_path, html_path=html_path)
 
 
 def _of_variant(
@@ -261,7 +263,10 @@ prove_command.add_command(paths_command)
 @prove_command.command("satisfiable")
 @max_seconds_option
 @json_option
-def satisfiable_command(*, max_seconds: float | None, json_path: Path | None) -> int:
+@answer_html_option
+def satisfiable_command(
+    *, max_seconds: float | None, json_path: Path | None, html_path: Path | None
+) -> int:
     """Show that the hypotheses of the proof do not contradict each other.
 
     Is each action possible in a small world in which all invariants hold? Does everything hold
@@ -289,7 +294,12 @@ def satisfiable_command(*, max_seconds: float | None, json_path: Path | None) ->
             deadline.check()
     extended = [action for taken in extended_runs.values() for action in taken]
     report = satisfiable_report(actions, run, deadline.ended, extended)
-    return give_answer(satisfiable_answer(report, run, extended_runs), report, json_path=json_path)
+    return give_answer(
+        satisfiable_answer(report, run, extended_runs),
+        report,
+        json_path=json_path,
+        html_path=html_path,
+    )
 
 
 def usual_properties(rules: tuple[str, ...]) -> tuple[str, ...]:

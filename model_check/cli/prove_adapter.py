@@ -176,9 +176,11 @@ class ProveGroup(click.Group):
             return arguments
         flags = {word.partition("=")[0] for word in words if word.startswith("-")}
         own_flags = _flags_of(adapter_command) - _flags_of(self)
-        begins_with_command = words and not words[0].startswith("-") and words[-1].endswith(".py")
-        names_adapter = words != arguments or begins_with_command or flags & own_flags
-        if names_adapter or (flags.isdisjoint(_NOT_FOR_ADAPTER) and is_in_python_project()):
+        may_be_adapter = flags.isdisjoint(_NOT_FOR_ADAPTER)
+        ends_with_script = words and words[-1].endswith(".py")
+        has_command = ends_with_script and (may_be_adapter or not words[0].startswith("-"))
+        names_adapter = words != arguments or has_command or flags & own_flags
+        if names_adapter or (may_be_adapter and is_in_python_project()):
             return ["adapter", *arguments]
         return arguments
 

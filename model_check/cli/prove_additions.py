@@ -105,6 +105,7 @@ def prove_with_additions(
     options: ProofOptions,
     deadline: Deadline,
     json_path: Path | None,
+    html_path: Path | None,
 ) -> int:
     """Prove a subject that has these ``additions``, give the answer, and return the exit code."""
     options = replace(options, sizes=options.sizes or subject.stated.sizes)
@@ -120,7 +121,7 @@ def prove_with_additions(
         refuted = refusal_answer(subject, refusal)
     if refuted:
         report = structs.replace(proof_report(untried), verdict=verdict_of(refuted))
-        return give_answer(refuted, report, json_path=json_path)
+        return give_answer(refuted, report, json_path=json_path, html_path=html_path)
     space = completed_setup(Setup(bounds=Bounds(), rules=True), Bounds())
     setup = AdapterSetup(adapter=adapter, space=space, profile=PAPER)
     session = build_session()
@@ -140,12 +141,16 @@ def prove_with_additions(
         search = finder.before_proof(sizes[0], is_smallest=False)
     found = replace(untried, adapter=renamed, search=search)
     if answer := other_ids_answer(found):
-        return give_answer(answer, partial(proof_report, found), json_path=json_path)
+        return give_answer(
+            answer, partial(proof_report, found), json_path=json_path, html_path=html_path
+        )
     outcome = prove_adapter(setup, options, session, ShownProgress(), deadline)
     answer = variant_answer(outcome, subject, additions)
     if answer.verdict != "violated" and outcome.verdict == "violated":
         outcome = replace(outcome, search=None)
-    return give_answer(answer, partial(proof_report, outcome), json_path=json_path)
+    return give_answer(
+        answer, partial(proof_report, outcome), json_path=json_path, html_path=html_path
+    )
 
 
 def _arguments(subject: ProofSubject) -> list[str]:

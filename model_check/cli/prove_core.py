@@ -15,7 +15,7 @@ import click
 from model_check.cli.answers import give_answer
 from model_check.cli.github import github_option
 from model_check.cli.options.budget import deadline_of, max_seconds_option
-from model_check.cli.options.common import jobs_option, json_option
+from model_check.cli.options.common import answer_html_option, jobs_option, json_option
 from model_check.cli.options.usage import as_usage_error
 from model_check.cli.output_files import OutputFile, save
 from model_check.cli.prove_additions import (
@@ -216,6 +216,7 @@ def core_proof(
 @verbose_option
 @github_option
 @json_option
+@answer_html_option
 def core_command(
     *,
     mutant: str | None,
@@ -231,6 +232,7 @@ def core_command(
     max_seconds: float | None,
     seed: int,
     json_path: Path | None,
+    html_path: Path | None,
 ) -> int:
     """Prove that the source of the core obeys the rules of safety, without bounds.
 
@@ -255,7 +257,7 @@ def core_command(
         beyond |= {"--show pytest": show == "pytest", f"--solver {solver}": solver != "z3"}
         refuse_for_variant(additions, beyond)
         options = ProofOptions(sizes=sizes, workers=jobs, seed=seed)
-        return prove_with_additions(subject, additions, options, deadline, json_path)
+        return prove_with_additions(subject, additions, options, deadline, json_path, html_path)
     if not features and knows_only_figure_2(subject):
         chosen, is_plain = frozenset(), True
     is_async = disk == "async" if disk else subject.is_of_disk or not (is_plain or features)
@@ -264,7 +266,7 @@ def core_command(
         report = ProveCoreReport(
             verdict=verdict_of(refuted), solvers=solvers, seed=seed, core=untried
         )
-        return give_answer(refuted, report, json_path=json_path)
+        return give_answer(refuted, report, json_path=json_path, html_path=html_path)
     proof = core_proof(subject, chosen, solvers, jobs, deadline, seed, is_asynchronous=is_async)
     answer, verdict = core_answer(proof), proof.verdict
     # That code obeys a rule of its own says nothing, until that rule is proved safe.
@@ -275,7 +277,9 @@ def core_command(
     is_for_pytest = show == "pytest" and str(json_path) != "-"
     if is_for_pytest and proof.breach is not None:
         click.echo(pytest_text(proof, proof.breach))
-    return give_answer(answer, report, json_path=json_path, to_stderr=is_for_pytest)
+    return give_answer(
+        answer, report, json_path=json_path, html_path=html_path, to_stderr=is_for_pytest
+    )
 
 
 @click.command("paths")
@@ -311,6 +315,7 @@ def core_command(
 @jobs_option("How many cases are searched at once.")
 @max_seconds_option
 @json_option
+@answer_html_option
 def paths_command(
     *,
     path: Path | None,
@@ -321,6 +326,7 @@ def paths_command(
     jobs: int,
     max_seconds: float | None,
     json_path: Path | None,
+    html_path: Path | None,
 ) -> int:
     """Find a witness for every path through the source of the core, and write test vectors.
 
@@ -355,4 +361,4 @@ def paths_command(
     report = paths_report(found, chosen, deadline.ended)
     if path is not None and deadline.ended is None:
         save(path, VECTORS, vector_text(found))
-    return give_answer(paths_answer(report), report, json_path=json_path)
+    return give_answer(paths_answer(report), report, json_path=json_path, html_path=html_path)

@@ -7,7 +7,7 @@ import click
 from model_check.cli.answers import give_answer
 from model_check.cli.github import github_option
 from model_check.cli.options.budget import deadline_of, max_seconds_option
-from model_check.cli.options.common import jobs_option, json_option
+from model_check.cli.options.common import answer_html_option, jobs_option, json_option
 from model_check.cli.prove_core import (
     SolverChoice,
     core_option,
@@ -39,6 +39,7 @@ from model_check.proof.variants.additions import added_classes
 @verbose_option
 @github_option
 @json_option
+@answer_html_option
 def progress_command(
     *,
     mutant: str | None,
@@ -48,6 +49,7 @@ def progress_command(
     max_seconds: float | None,
     seed: int,
     json_path: Path | None,
+    html_path: Path | None,
 ) -> int:
     """Prove that the source of Figure 2 makes progress, without bounds.
 
@@ -88,5 +90,8 @@ def progress_command(
         core=core_part(proof.safety) if proof.safety else None,
     )
     return give_answer(
-        refuted or progress_answer(proof, deadline.ended), report, json_path=json_path
+        refuted or progress_answer(proof, deadline.ended),
+        report,
+        json_path=json_path,
+        html_path=html_path,
     )

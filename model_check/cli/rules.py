@@ -14,7 +14,7 @@ import click
 
 from model_check.cli.answers import give_answer
 from model_check.cli.options.budget import deadline_of, max_seconds_option
-from model_check.cli.options.common import id_option, json_option, with_ids
+from model_check.cli.options.common import answer_html_option, id_option, json_option, with_ids
 from model_check.cli.options.groups import pass_options
 from model_check.cli.output import show_table, write_json
 from model_check.cli.output_files import OutputDirectory, OutputFile, save
@@ -106,8 +106,15 @@ def profiles_command(*, json_path: Path | None) -> int:
 @max_seconds_option
 @pass_options(Spreading)
 @json_option
+@answer_html_option
 def sufficient_command(
-    spreading: Spreading, /, *, path: Path | None, max_seconds: float | None, json_path: Path | None
+    spreading: Spreading,
+    /,
+    *,
+    path: Path | None,
+    max_seconds: float | None,
+    json_path: Path | None,
+    html_path: Path | None,
 ) -> int:
     """Explore the most general server, which does anything that the rules allow: do all properties
     hold?
@@ -117,14 +124,23 @@ def sufficient_command(
     """
     deadline = deadline_of(max_seconds)
     if path is not None:
-        return _judge_deviations(path, spreading, deadline, json_path)
+        return _judge_deviations(path, spreading, deadline, json_path, html_path)
     explored = list(spreading.search_each(SUFFICIENT, "{}", find_sufficiency, deadline))
     answer = sufficiency_answer(explored, deadline.ended)
-    return give_answer(answer, sufficiency_report(explored, deadline.ended), json_path=json_path)
+    return give_answer(
+        answer,
+        sufficiency_report(explored, deadline.ended),
+        json_path=json_path,
+        html_path=html_path,
+    )
 
 
 def _judge_deviations(
-    path: Path, spreading: Spreading, deadline: Deadline, json_path: Path | None
+    path: Path,
+    spreading: Spreading,
+    deadline: Deadline,
+    json_path: Path | None,
+    html_path: Path | None,
 ) -> int:
     try:
         profile = read_profile(path)
@@ -134,7 +150,9 @@ def _judge_deviations(
     if not profile.safety_deviations:
         result = ExploredProfile(profile, ())
         answer = deviations_answer(result, path, None, None)
-        return give_answer(answer, deviations_report(result, None), json_path=json_path)
+        return give_answer(
+            answer, deviations_report(result, None), json_path=json_path, html_path=html_path
+        )
     OutputFile(PROFILE_LOCK).require_usable(lock)
     explored = []
     for each in spreading.search_each(
@@ -151,7 +169,9 @@ def _judge_deviations(
     elif result.verdict == "violated":
         lock.unlink(missing_ok=True)
     answer = deviations_answer(result, path, stopped_by, lock if is_saved else None)
-    return give_answer(answer, deviations_report(result, stopped_by), json_path=json_path)
+    return give_answer(
+        answer, deviations_report(result, stopped_by), json_path=json_path, html_path=html_path
+    )
 
 
 @rules_command.command("necessary")
@@ -159,6 +179,7 @@ def _judge_deviations(
 @max_seconds_option
 @pass_options(Spreading)
 @json_option
+@answer_html_option
 def necessary_command(
     spreading: Spreading,
     /,
@@ -166,6 +187,7 @@ def necessary_command(
     ids: tuple[str, ...],
     max_seconds: float | None,
     json_path: Path | None,
+    html_path: Path | None,
 ) -> int:
     """Take away one rule at a time: what breaks? With --id, also show the run.
 
@@ -189,4 +211,9 @@ def necessary_command(
     found = [] if deadline.ended else run_liveness_bugs([*bugs.values()], spreading, deadline)
     cycles = dict(zip(bugs, found, strict=False))
     answer = necessity_answer(runs, cycles, len(chosen), deadline.ended, shows_runs=bool(ids))
-    return give_answer(answer, necessity_report(runs, deadline.ended, cycles), json_path=json_path)
+    return give_answer(
+        answer,
+        necessity_report(runs, deadline.ended, cycles),
+        json_path=json_path,
+        html_path=html_path,
+    )

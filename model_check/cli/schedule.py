@@ -33,6 +33,7 @@ from model_check.core_check.report import SavedReport, replay_report
 from model_check.findings.signature import Baseline
 from model_check.output.answer import Row
 from model_check.raft.bounds import Bounds
+from model_check.raft.fallbacks import core_fallbacks
 from model_check.raft.named_core import NamedCore
 from model_check.stepped.protocol import core as mutant_adapter
 from model_check.stepped.protocol.schedule import Schedule
@@ -40,6 +41,7 @@ from model_check.stepped.schedules.parser import parse_text_schedule
 from model_check.stepped.schedules.steps import TextSchedule
 from model_check.stepped.schedules.writer import core_schedule_text
 from model_check.stepped.setup import AdapterSetup
+from spec.monitor.fallbacks import fallbacks_for, with_conditional
 from spec.properties import PROPERTY_NAMES
 
 _file_argument = click.argument(
@@ -70,7 +72,8 @@ def schedule_command(judged: _ScheduleOptions, /, *, path: Path) -> int:
     If that settles the answer, --json writes the report of raft-ref check replay.
 
     Exit codes: 0 it was played to its end, 1 a property, a rule or an expectation is violated,
-    2 usage error, 3 the adapter failed, 4 inconclusive: a step cannot be taken.
+    2 usage error, 3 the adapter failed, 4 inconclusive: a step cannot be taken, or the run needs a
+    deviation that may be a bug.
     """
     judged.sinks.require_usable()
     if judged.adapter.has_adapter:
@@ -98,7 +101,7 @@ def schedule_command(judged: _ScheduleOptions, /, *, path: Path) -> int:
     schedule = replace(schedule, options=options)
     if (named := NamedCore.among(options)).is_own:
         return _play_on_own_core(judged, schedule, setup, named)
-    return _play(judged, schedule, setup)
+    return _play(judged, schedule, setup, core=named)
 
 
 def _play_on_own_core(
@@ -112,7 +115,7 @@ def _play_on_own_core(
         return exit_code
     space = replace(setup.space, ignored=schedule_variant.own_names(chosen.additions))
     caveats = schedule_variant.own_caveats(chosen)
-    return _play(judged, schedule, replace(setup, space=space), caveats=caveats)
+    return _play(judged, schedule, replace(setup, space=space), caveats=caveats, core=named)
 
 
 @click.command("conform replay", cls=LongCommand)
@@ -163,9 +166,11 @@ def _play(
     baseline: Baseline = (),
     bugs: Sequence[KnownBug] = (),
     caveats: Sequence[Row] = (),
+    core: NamedCore | None = None,
 ) -> int:
     """Play ``schedule`` on the adapter of ``named``, write the outcome, and return the exit
-    code. ``bugs`` are the known bugs for which the schedule is stored."""
+    code. ``bugs`` are the known bugs for which the schedule is stored. If the adapter only stands
+    in for a ``core``, the run is judged as by ``raft-ref check``, and else as by ``conform``."""
     # The schedule's options override the project file's, but not the command line's.
     overridden = project_use().options.keys() & schedule.options.keys()
     options = tuple(option for option in named.adapter.options if option[0] not in overridden)
@@ -174,7 +179,12 @@ def _play(
     )
     if saved_label(schedule) == "ClientRedirection" and not given("properties"):
         setup = replace(setup, space=replace(setup.space, properties=PROPERTY_NAMES))
-    outcome = replay(setup, schedule, baseline=baseline, limit=judged.limit)
+    fallbacks = (
+        with_conditional(fallbacks_for(judged.limit))
+        if core is None
+        else core_fallbacks(core, judged.limit)
+    )
+    outcome = replay(setup, schedule, baseline=baseline, fallbacks=fallbacks)
     outcome = replace(outcome, work=replace(outcome.work, bugs_of_schedule=bugs))
     outcome = located(outcome, build_session(), ShownProgress())
     # Only the short answer names simpler settings, and the search for them takes seconds.

@@ -16,7 +16,7 @@ import click
 from model_check.adequacy import OF_RECORDING
 from model_check.cli.answers import give_answer
 from model_check.cli.options.budget import deadline_of, max_seconds_option
-from model_check.cli.options.common import files_argument, json_option
+from model_check.cli.options.common import answer_html_option, files_argument, json_option
 from model_check.cli.options.profile import profile_option
 from model_check.cli.options.untested import untested_option
 from model_check.cli.options.usage import given
@@ -26,15 +26,18 @@ from model_check.cli.verbose import verbose_option
 from model_check.output.answer import Answer
 from model_check.support.deadline import enforced
 from model_check.trace.answer import trace_answer
-from model_check.trace.fallbacks import judge_with_fallbacks
+from model_check.trace.check import check_trace
 from model_check.trace.files import TraceFormat, read_trace
-from model_check.trace.migration import with_note_on_claims
 from model_check.trace.report import malformed_report, trace_report
 from model_check.trace.steps import TraceError
-from spec.monitor.fallbacks import fallbacks_for, with_conditional
-from spec.monitor.profiles import ETCD, PAPER, PROFILES, Profile
+from spec.monitor.profiles import Profile
 
-PROFILE_OF: dict[TraceFormat, str] = {"raft-ref": PAPER.name, "etcd": ETCD.name}
+incomplete_option = click.option(
+    "--incomplete",
+    is_flag=True,
+    help="Any line of the trace may be missing, and steps may come apart, whatever it claims. "
+    "Traces of etcd are otherwise taken to be complete.",
+)
 
 
 @click.command("trace")
@@ -48,16 +51,12 @@ PROFILE_OF: dict[TraceFormat, str] = {"raft-ref": PAPER.name, "etcd": ETCD.name}
     "etcd's Raft library, built with the tag with_tla.",
 )
 @profile_option("paper, or etcd for that format, with the built-in deviations that a step needs")
-@click.option(
-    "--incomplete",
-    is_flag=True,
-    help="Any line may be missing, and steps may come apart, whatever the trace claims. Traces of "
-    "etcd are otherwise taken to be complete.",
-)
+@incomplete_option
 @untested_option(OF_RECORDING)
 @max_seconds_option
 @verbose_option
 @json_option
+@answer_html_option
 def trace_command(
     *,
     paths: tuple[Path, ...],
@@ -67,6 +66,7 @@ def trace_command(
     allow_untested: frozenset[str],
     max_seconds: float | None,
     json_path: Path | None,
+    html_path: Path | None,
 ) -> int:
     """Check a recorded trace: does Raft allow what the servers did?
 
@@ -84,7 +84,7 @@ def trace_command(
     try:
         with (
             readable(),
-            _reporting_full_disk(),
+            reporting_full_disk(),
             live_bar("reading") as update,
             enforced(deadline),
             deadline.phase("reading the trace"),
@@ -93,35 +93,34 @@ def trace_command(
     except TraceError as error:
         answer = Answer(verdict="malformed", headline=str(error))
         report = malformed_report(paths, trace_format, str(error))
-        return give_answer(answer, report, json_path=json_path)
-    if incomplete:
-        trace = trace.without_claims()
-    chosen = profile or PROFILES[PROFILE_OF[trace_format]]
+        return give_answer(answer, report, json_path=json_path, html_path=html_path)
     steps = len(trace.steps)
     with (
-        _reporting_full_disk(),
+        reporting_full_disk(),
         live_bar(f"checking {steps:,} steps") as update,
         enforced(deadline),
     ):
-        verdict = judge_with_fallbacks(
+        verdict = check_trace(
             trace,
-            chosen,
-            with_conditional(fallbacks_for(profile)),
-            deadline,
-            lambda done: update(done, steps),
+            trace_format,
+            profile=profile,
+            is_incomplete=incomplete,
+            allow_untested=allow_untested,
+            deadline=deadline,
+            on_progress=lambda done: update(done, steps),
         )
-        if not incomplete:
-            verdict = with_note_on_claims(verdict, deadline)
-    verdict = verdict.with_adequacy(allow_untested)
     command = ["raft-ref", "trace", *map(str, paths), *given("incomplete")]
     command += ["--format", trace_format] if given("trace_format") else []
     command += ["--profile", profile.name] if profile else []
     answer = trace_answer(verdict, command if all(map(Path.is_file, paths)) else ())
-    return give_answer(answer, trace_report(verdict, paths, trace_format), json_path=json_path)
+    return give_answer(
+        answer, trace_report(verdict, paths, trace_format), json_path=json_path, html_path=html_path
+    )
 
 
 @contextmanager
-def _reporting_full_disk() -> Iterator[None]:
+def reporting_full_disk() -> Iterator[None]:
+    """Report a failure of the temporary files that hold a trace as a `click.ClickException`."""
     try:
         yield
     except sqlite3.OperationalError as error:

@@ -8,7 +8,7 @@ import click
 import msgspec
 
 from model_check.cli.answers import give_answer
-from model_check.cli.options.common import json_option
+from model_check.cli.options.common import answer_html_option, json_option
 from model_check.cli.options.groups import option_field, pass_options
 from model_check.cli.options.settings import settings_field
 from model_check.cli.output_files import OutputDirectory
@@ -94,7 +94,8 @@ def vectors_command(
 @vectors_command.command("check")
 @click.argument("directory", metavar="DIR", type=click.Path(path_type=Path))
 @json_option
-def check_command(*, directory: Path, json_path: Path | None) -> int:
+@answer_html_option
+def check_command(*, directory: Path, json_path: Path | None, html_path: Path | None) -> int:
     """Check the suite in DIR, within its own bounds.
 
     The core must answer each case as the suite says, and this version must write the same files.
@@ -116,7 +117,7 @@ def check_command(*, directory: Path, json_path: Path | None) -> int:
         problems = list(wrong_answers(directory.name, file.cases))
         seconds = time.monotonic() - started
         report = path_file_report(directory, len(file.cases), size, problems, seconds)
-        return _give(report, json_path)
+        return _give(report, json_path, html_path)
     try:
         written = read_suite(directory)
     except NoSuite as error:
@@ -130,8 +131,10 @@ def check_command(*, directory: Path, json_path: Path | None) -> int:
             problems = check_earlier_suite(written, release, on_progress)
     seconds = time.monotonic() - started
     report = vectors_report(directory, written.files, written.texts, problems, seconds)
-    return _give(msgspec.structs.replace(report, release=release and release.commit), json_path)
+    return _give(
+        msgspec.structs.replace(report, release=release and release.commit), json_path, html_path
+    )
 
 
-def _give(report: VectorsReport, json_path: Path | None) -> int:
-    return give_answer(vectors_answer(report), report, json_path=json_path)
+def _give(report: VectorsReport, json_path: Path | None, html_path: Path | None = None) -> int:
+    return give_answer(vectors_answer(report), report, json_path=json_path, html_path=html_path)

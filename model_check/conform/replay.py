@@ -40,8 +40,7 @@ from model_check.stepped.schedules.steps import TextSchedule
 from model_check.stepped.servers.simplest import simplest_settings
 from model_check.stepped.setup import AdapterSetup
 from model_check.support.deadline import Deadline
-from spec.monitor.fallbacks import fallbacks_for
-from spec.monitor.profiles import Profile
+from spec.monitor.fallbacks import Fallbacks, open_question
 
 SIMPLIFYING_SECONDS = 20.0
 """The time limit on the search for simpler settings than those of a replayed run."""
@@ -52,16 +51,16 @@ def replay(
     schedule: Schedule | TextSchedule,
     *,
     baseline: Baseline = (),
-    limit: Profile | None = None,
+    fallbacks: Fallbacks = (),
 ) -> SteppedOutcome:
     """Play ``schedule`` on its `scheduled_setup`, past the findings that ``baseline`` accepts.
-    ``limit`` decides which deviations the check may allow by itself."""
+    ``fallbacks`` are the deviations that the check may allow by itself."""
     saved = saved_label(schedule)
     accepted = ReplayBaseline(baseline)
     try:
         if isinstance(schedule, Schedule) and saved == DETERMINISM:
             return _on_several_processes(setup, schedule)
-        outcome = outcome_of_search(_played(setup, schedule, accepted, limit))
+        outcome = outcome_of_search(_played(setup, schedule, accepted, fallbacks))
     except AdapterFailed as failed:
         return outcome_of_failure(setup, failed)
     use = BaselineUse(entries=baseline, seen=frozenset(accepted.seen))
@@ -77,7 +76,7 @@ def _played(
     setup: AdapterSetup,
     schedule: Schedule | TextSchedule,
     accepted: ReplayBaseline,
-    limit: Profile | None,
+    fallbacks: Fallbacks,
 ) -> ReplayResult | PlayedSchedule:
     """Return the run with one finding at most, preferably that for which it was saved."""
     saved = saved_label(schedule)
@@ -85,12 +84,15 @@ def _played(
     def result_of[ResultT](
         play: Callable[[AdapterSetup], ResultT], run_in: Callable[[ResultT], ReplayResult]
     ) -> tuple[ResultT, ReplayResult]:
-        first = with_fallbacks(play, setup, fallbacks_for(limit), run_in)
+        first = with_fallbacks(play, setup, fallbacks, run_in)
         if accepted.entries:
             result = accepted.played_on(play, first, run_in)
-            return result, accepted.without_accepted(run_in(result), saved)
-        result = up_to_finding(saved, play, first, run_in)
-        return result, at_last_breach(saved, run_in(result))
+            shown = accepted.without_accepted(run_in(result), saved)
+        else:
+            result = up_to_finding(saved, play, first, run_in)
+            shown = at_last_breach(saved, run_in(result))
+        question = open_question(setup.profile, shown.setup.profile)
+        return result, replace(shown, open_question=question)
 
     if isinstance(schedule, TextSchedule):
         played, shown = result_of(partial(play_schedule, schedule=schedule), lambda it: it.replay)

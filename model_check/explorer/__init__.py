@@ -24,6 +24,7 @@ happen next is a button of it. So the pages work without scripts, too.
 `scenarios/`  runs to begin with, with captions and exercises; `stories` helps to write them
 `empty_runs`  why a mutant or a rule of the menus opens without a run
 `exports`     a run as a test, a diagram or a command
+`watched_files`  notices that the code or a recording has changed since it was read
 `page`        an address as a page
 `answers`     the answer to each request
 `server`      a local web server; on the site, ``static/worker.js`` takes its place

@@ -146,6 +146,8 @@ def cluster_of(setup: Setup) -> ClusterAddress:
 
     plain = ClusterAddress(core=setup.core or "", mutant=setup.mutant or "")
     default = set(written(plain.setup()))
+    if setup.additions.stated.sizes:  # without the option, the variant would choose
+        default.discard(("servers", str(setup.bounds.servers)))
     return replace(plain, options=tuple(each for each in written(setup) if each not in default))
 
 

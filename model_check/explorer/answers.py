@@ -40,15 +40,21 @@ from model_check.explorer.scenarios import SCENARIOS
 from model_check.explorer.search import MOST_SECONDS, VIOLATION, nearest
 from model_check.explorer.subjects import ExploredSubject, core_subject, subject_without
 from model_check.explorer.traces import TracedRun, traced_run
+from model_check.explorer.watched_files import WatchedFiles
 from model_check.kernel.contracts import ContractError
 from model_check.kernel.means import EngineName
 from model_check.pages.environment import environment
+from model_check.raft.additions import usual_size
 from model_check.raft.mutants.catalogue import ALL_MUTANTS, breaking
 from model_check.raft.named_core import NamedCore
 from model_check.raft.runs.stored import kept_actions
+from model_check.raft.setup import Setup
+from model_check.raft.variants import additions_of
+from model_check.stepped.describe import SERVER_NAMES
 from model_check.stepped.protocol.process import AdapterFailed
+from model_check.trace.check import check_trace
 from model_check.trace.files import read_trace
-from spec.monitor.profiles import PAPER
+from spec.monitor.profiles import Profile
 from spec.rules import RULES_BY_ID
 
 _VERBS = frozenset({"open", "do", "path", "search", "goal", "copy"})
@@ -71,16 +77,20 @@ class ExplorerPages:
         given: Mapping[str, ExploredSubject | TracedRun] | None = None,
         arguments: Sequence[str] = (),
         own: NamedCore | None = None,
+        profile: Profile | None = None,
     ) -> None:
         """``given`` holds the adapter or trace that these ``arguments`` of the command name.
 
         ``own`` is what the user has named on the command line, or in the file that it opens. No
-        other code of theirs is imported, whatever an address names.
+        other code of theirs is imported, whatever an address names. ``profile`` is for any core.
         """
         self._engine = engine
         self._given = given or {}
         self._arguments = arguments
         self._own = own if own and own.is_own else None
+        self._profile = profile
+        self.inputs = WatchedFiles()
+        """The files from which the pages are made. Each page names those that have changed."""
         self._remarks: dict[tuple[ClusterAddress, Moves], str] = {}
         self.templates = environment(__package__, site=site)
         # Also on the site, a rule opens on the page, so that the reader keeps the run in sight.
@@ -123,18 +133,20 @@ class ExplorerPages:
         page = self.page(address)
         asked = dict(parse_qsl(query, keep_blank_values=True))
         named = address.cluster.named_core
-        arguments = named.arguments if named.is_own else self._arguments
+        arguments = [*(named.arguments if named.is_own else ()), *self._arguments]
         forms = exports(address, page.positions[: page.at + 1], arguments)
         if (form := asked.get("copy")) is not None and form not in forms:
             raise AddressError(f"this run can be copied as {', '.join(forms)}, not as {form!r}")
         remark = self._remarks.get((address.cluster, address.run))
-        return self.templates.get_template("position.html.j2").render(
-            page=page,
-            remarks=[*why_empty(address), *filter(None, (remark, note))],
-            goal=asked.get("goal", VIOLATION),
-            forms=forms,
-            form=form,
-        )
+        with SERVER_NAMES.set(page.trace.names if page.trace else ()):
+            return self.templates.get_template("position.html.j2").render(
+                page=page,
+                remarks=[*why_empty(address), *filter(None, (remark, note))],
+                goal=asked.get("goal", VIOLATION),
+                forms=forms,
+                form=form,
+                changed=self.inputs.changed(),
+            )
 
     def requested(self, query: str) -> tuple[RunAddress, str]:
         """Return the address to which a request leads, and the note of its search, if it has one.
@@ -210,9 +222,9 @@ class ExplorerPages:
                     f"this is a run of {named}. An address cannot make the explorer run code: if "
                     f"you trust that code, start raft-ref explore with {named.option}"
                 )
-            return core_subject(replace(cluster.setup(), core=named.core, mutant=named.mutant))
+            return core_subject(_own_setup(cluster), self._profile)
         if not cluster.of:
-            return core_subject(cluster.setup())
+            return core_subject(cluster.setup(), self._profile)
         if cluster.of in self._given:
             return self._given[cluster.of]
         if cluster.of in finding_files():
@@ -220,10 +232,22 @@ class ExplorerPages:
         raise AddressError(f"{cluster.of!r} is no finding, and was not given to raft-ref explore")
 
 
+def _own_setup(cluster: ClusterAddress) -> Setup:
+    """The setup of ``cluster`` with the user's code, whose variant may choose the servers."""
+    named = cluster.named_core
+    sizes = additions_of(named).stated.sizes
+    if sizes and "servers" not in dict(cluster.options):
+        cluster = replace(cluster, options=(("servers", str(usual_size(sizes))), *cluster.options))
+    try:
+        return replace(cluster.setup(), core=named.core, mutant=named.mutant)
+    except ValueError as error:  # the variant does not support the options
+        raise AddressError(str(error)) from None
+
+
 @cache
 def _finding(name: str) -> tuple[ExploredSubject | TracedRun, Sequence[SubjectAction]]:
     path = finding_files()[name]
     if path.suffix != ".json":
-        return traced_run(read_trace([path], "raft-ref"), PAPER), ()
+        return traced_run(check_trace(read_trace([path], "raft-ref"))), ()
     subject, schedule = read_recording(path)
     return replace(subject, name=f"{subject.name}, as recorded for {name}"), schedule.actions

@@ -76,7 +76,7 @@ LABELS = {
     "request-timeout": "Request timeout",
 }
 _TOO_EARLY = "By the assumption about clocks, the lease of a round that it received expires first."
-_BEYOND_BOUND = "This would take the server beyond the bound of your variant."
+_BEYOND_BOUND = "This would take the server beyond the cluster's bounds on terms and logs."
 _NO_STEP = {
     "recording": "This was not recorded.",
     "rules": "The rules allow no step here, within the scope.",

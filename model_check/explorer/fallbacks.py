@@ -9,7 +9,6 @@ again with fallbacks added, and keeps those under which the violation is gone. I
 the profile no longer changes.
 """
 
-from dataclasses import replace
 from functools import lru_cache, partial
 
 from model_check.explorer.moves import Moves
@@ -48,9 +47,4 @@ def as_needed_for(subject: ExploredSubject, moves: Moves) -> ExploredSubject:
 @lru_cache(maxsize=64)
 def _judged_by(subject: ExploredSubject, profile: Profile) -> ExploredSubject:
     """Return ``subject`` under ``profile``. Cached, since positions are keyed by its identity."""
-    if profile == subject.checker.profile:
-        return subject
-    adapter_setup = subject.adapter_setup and replace(subject.adapter_setup, profile=profile)
-    return replace(
-        subject, checker=replace(subject.checker, profile=profile), adapter_setup=adapter_setup
-    )
+    return subject if profile == subject.checker.profile else subject.judged_by(profile)

@@ -34,6 +34,8 @@ from model_check.raft.vacuity import unexercised
 from model_check.stepped.describe import server_name
 from model_check.stepped.state_changes import changes
 from raft_ref import NodeId
+from spec.monitor.fallbacks import open_question
+from spec.monitor.profiles import Profile
 from spec.observation.evidence import NO_EVIDENCE, VARIABLES
 from spec.properties import properties_of
 
@@ -122,6 +124,7 @@ class RunPage:
         given = source.checker.profile.deviations if isinstance(source, ExploredSubject) else ()
         in_force = self.subject.checker.profile.deviations if self.subject else ()
         self.tolerated = [each for each in in_force if each not in given]
+        self.open_question = open_question(Profile("", given), Profile("", in_force))
         self.hidden = source.hidden if isinstance(source, TracedRun) else source.checker.unobserved
         if self.trace and (address.run or address.branches):
             raise AddressError("a trace has no other run than its own")
@@ -143,7 +146,7 @@ class RunPage:
         self.goals = {} if kind in (None, "recording") else goals(self._live[-1])
         self.statuses = list(statuses(self._live)) if live else []
         self.tree = branch_tree((address.run, *address.branches)) if address.branches else ()
-        lacking = ("next", "checks") if self.trace else ()
+        lacking = ("next",) if self.trace else ()
         self.views = {name: title for name, title in VIEWS.items() if name not in lacking}
         self.view = address.view if address.view in self.views else next(iter(self.views))
 
@@ -153,6 +156,13 @@ class RunPage:
         if scenario is None or scenario.address().cluster != self.address.cluster:
             return {}
         return scenario.captions
+
+    def next_violation(self) -> RunPosition | None:
+        """The first position after this one with a violation, or else the first of the run.
+        Potential violations count only if there is no other."""
+        alarming = [each for each in self.positions if each.alarms]
+        found = [each for each in alarming if any(it.is_certain for it in each.alarms)] or alarming
+        return next((each for each in found if each.number > self.at), next(iter(found), None))
 
     def action_text(self, moves: Moves) -> str:
         """Describe the last of ``moves``, which may belong to another branch."""

@@ -18,6 +18,7 @@ from typing import Any, NamedTuple
 
 from model_check.explorer.moves import FATES, AddressError, Move, Moves, move_of
 from model_check.explorer.subjects import AnySystem, ExploredSubject
+from model_check.findings.crashes import without_traceback
 from model_check.findings.promises import broken_promises
 from model_check.kernel.actions import Action, Deliver, Lose, Occur
 from model_check.kernel.contracts import attempt
@@ -26,6 +27,7 @@ from model_check.kernel.monitor import TOTALITY, Memory, Violation
 from model_check.kernel.node import Node, Outcome
 from model_check.kernel.system import State, StepTarget
 from model_check.raft.monitored import step_of
+from model_check.raft.tracing import traceback_of
 from model_check.stepped.confirming.step import in_core_terms
 from model_check.stepped.describe import AnyMessage, describe_action
 from model_check.stepped.describe_violation import violation_effect
@@ -59,6 +61,8 @@ class RunAlarm(NamedTuple):
     explanation: str
     is_certain: bool = True
     """False if a line that a trace lacks may explain it."""
+    traceback: str = ""
+    """That of an exception in the step, if the server runs Python."""
 
     @property
     def verb(self) -> str:
@@ -275,9 +279,9 @@ def _with_violations(position: LivePosition, violation: Violation | None) -> Liv
     """
     while violation is not None:
         alarm = RunAlarm(position.number, violation.property, violation.explanation)
-        position = replace(position, alarms=(*position.alarms, alarm))
         if violation.property == TOTALITY:  # the step has failed, and has had no effect
-            break
+            return replace(position, alarms=(*position.alarms, _with_traceback(alarm, position)))
+        position = replace(position, alarms=(*position.alarms, alarm))
         subject = position.subject
         violated = position.violated | {violation.property}
         left = [prop for prop in subject.properties if prop.name not in violated]
@@ -285,6 +289,26 @@ def _with_violations(position: LivePosition, violation: Violation | None) -> Liv
         state, violation = retaken(position, system)
         position = replace(position, system=system, state=state, violated=violated)
     return position
+
+
+def _with_traceback(alarm: RunAlarm, position: LivePosition) -> RunAlarm:
+    """Return the ``alarm`` of a step that has failed with its traceback, if it has one."""
+    subject = position.subject
+    if not subject.is_ours:  # an adapter adds it to the failure
+        failure = without_traceback(alarm.explanation)
+        traceback = alarm.explanation.removeprefix(failure).strip()
+        return alarm._replace(explanation=failure, traceback=traceback)
+    # An outcome keeps only the text of an exception, so the step is taken again.
+    node = position.system.node
+    action = position.actions[-1]
+    server, event = (
+        (action.node, action.event) if isinstance(action, Occur) else node.arrival(action.message)
+    )
+    try:
+        node.outcomes(server, position.servers[server - 1], event)
+    except Exception as error:  # whatever the core raises
+        return alarm._replace(traceback=traceback_of(error))
+    return alarm
 
 
 def retaken(position: LivePosition, system: AnySystem) -> tuple[SubjectState, Violation | None]:

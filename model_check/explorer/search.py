@@ -87,6 +87,8 @@ def nearest(position: LivePosition, goal: str, engine: EngineName) -> SearchAnsw
         f"The {engine} engine searched {found.states:,} states, with terms to {bounds.max_term}, "
         f"logs to {bounds.max_log}, and {'any' if bounds.restarts else 'no'} restarts."
     )
+    if position.subject.setup.additions.variant.bound is not None:
+        searched += " It took only steps that end within the bound of your variant."
     if found.violation is not None:
         has_failed = found.violation.property == TOTALITY
         what = "a server failed" if has_failed else goals(position)[goal]

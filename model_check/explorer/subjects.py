@@ -23,6 +23,7 @@ from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.custom_events import as_custom
 from model_check.raft.disk import monitor_of
+from model_check.raft.fallbacks import core_fallbacks
 from model_check.raft.most_general import most_general_system
 from model_check.rules.necessity import NECESSITY
 from model_check.stepped.confirming.servers import adapter_system
@@ -34,6 +35,7 @@ from model_check.stepped.setup import JUDGED_AS_RULES, AdapterSetup, judgeable
 from raft_ref import NodeId
 from spec.monitor.checker import RuleChecker
 from spec.monitor.fallbacks import Fallbacks
+from spec.monitor.profiles import PAPER, Profile
 from spec.most_general.server import GUARDS
 from spec.properties import properties_of
 from spec.property_forms import Property
@@ -69,19 +71,34 @@ class ExploredSubject:
         """Whether it is the core or a mutant of it."""
         return self.kind in ("core", "mutant")
 
+    def judged_by(self, profile: Profile) -> ExploredSubject:
+        """Return these servers with the deviations of ``profile`` allowed."""
+        replaced = profile.replaced_properties
+        return replace(
+            self,
+            properties=tuple(each for each in self.properties if each.name not in replaced),
+            checker=replace(self.checker, profile=profile),
+            adapter_setup=self.adapter_setup and replace(self.adapter_setup, profile=profile),
+        )
+
 
 @lru_cache(maxsize=32)
-def core_subject(setup: Setup) -> ExploredSubject:
-    """The core that ``setup`` names. One of the user's is treated like a mutant."""
+def core_subject(setup: Setup, profile: Profile | None = None) -> ExploredSubject:
+    """The core that ``setup`` names, judged as by ``raft-ref check`` with this ``--profile``. One
+    of the user's is treated like a mutant."""
 
     def system(bounds: Bounds, properties: Iterable[Property]) -> AnySystem:
-        return _checking(replace(setup, bounds=bounds).system(), bounds, properties)
+        is_search = bounds != setup.bounds
+        servers = replace(setup, bounds=bounds).system(has_variant_bound=is_search)
+        return _checking(servers, bounds, properties)
 
     kind: ServersKind = "core" if setup.named_core.is_reference else "mutant"
     name = setup.mutant or str(setup.named_core)
     built_in = setup.as_replaced(properties_of(setup.bounds.features))
     properties = (*built_in, *setup.additions.new_properties)
-    return ExploredSubject(kind, name, setup, system, properties, setup.checker)
+    fallbacks = core_fallbacks(setup.named_core, profile)
+    subject = ExploredSubject(kind, name, setup, system, properties, setup.checker, None, fallbacks)
+    return subject.judged_by(profile or PAPER)
 
 
 @lru_cache(maxsize=8)
@@ -139,7 +156,8 @@ def implementation_subject(
     ``node`` builds its servers for given bounds. Properties that need a hidden field are left out.
     """
     properties = properties_of(setup.features)
-    judged, _ = judgeable((each for each in properties if each.name not in JUDGED_AS_RULES), hidden)
+    left_out = {*JUDGED_AS_RULES, *setup.profile.replaced_properties}
+    judged, _ = judgeable((each for each in properties if each.name not in left_out), hidden)
     return ExploredSubject(
         kind,
         name,

@@ -17,12 +17,12 @@ from model_check.explorer.run import RunAlarm, RunPosition, SubjectAction, Subje
 from model_check.kernel.actions import Deliver, Occur
 from model_check.kernel.counterexample import Moment
 from model_check.kernel.node import Outcome
-from model_check.output.verdicts import WORDS
+from model_check.output.answer import Answer
 from model_check.pages.states import MOST_CELLS
 from model_check.stepped.protocol.observed import AdapterSend
+from model_check.trace.answer import trace_answer
 from model_check.trace.belief import given_or
 from model_check.trace.describe import describe_step
-from model_check.trace.fallbacks import judge_with_fallbacks
 from model_check.trace.order import in_order
 from model_check.trace.steps import (
     ElidedEntries,
@@ -36,7 +36,7 @@ from model_check.trace.steps import (
     TraceStep,
     UnmodelledEvent,
 )
-from model_check.trace.whole import Trace
+from model_check.trace.verdict import TraceVerdict
 from raft_ref import (
     HeartbeatTimeout,
     Log,
@@ -47,8 +47,6 @@ from raft_ref import (
     Send,
     role_name,
 )
-from spec.monitor.fallbacks import Fallbacks
-from spec.monitor.profiles import Profile
 from spec.observation.observed_step import BARE_ROLES
 
 
@@ -70,18 +68,22 @@ class TracedRun:
     hidden: frozenset[str]
     """The fields that no line shows."""
     headings: dict[int, str]
-    """Captions by action, for causes that are no events of the core. Their actions are dummies."""
-    verdict: str
+    """Captions by action, without the server, for causes that are no events of the core. Their
+    actions are dummies."""
+    answer: Answer
+    """That of ``raft-ref trace`` or ``raft-ref wire``."""
     first_shown: int
     """The position of the violation; 0 if there is none."""
     source: str = "trace has"
     """Words for the page that say where the fields come from: "trace has" or "messages have"."""
     proofs: Sequence[ShownProof] = ()
+    names: Sequence[str] = ()
+    """The names of the servers in the answer, unless they are S1, S2, and so on."""
 
 
-def traced_run(trace: Trace, profile: Profile, fallbacks: Fallbacks = ()) -> TracedRun:
-    """Judge ``trace``, and put its steps into an order in which they may have happened."""
-    verdict = judge_with_fallbacks(trace, profile, fallbacks)
+def traced_run(verdict: TraceVerdict) -> TracedRun:
+    """Put the steps of a checked trace into an order in which they may have happened."""
+    trace = verdict.trace
     # A potential violation is one that a line missing from the trace might explain.
     found = (*verdict.potential_violations, *filter(None, [verdict.violation]))
     by_place = {each.step.place: each for each in found}
@@ -93,7 +95,7 @@ def traced_run(trace: Trace, profile: Profile, fallbacks: Fallbacks = ()) -> Tra
         before = states[step.server - 1]
         states[step.server - 1] = _state_after(before, step)
         if isinstance(step.cause, Start | UnmodelledEvent):
-            headings[number] = describe_step(step)
+            headings[number] = describe_step(step).partition(" ")[2]
         alarms = []
         if (wrong := by_place.get(step.place)) is not None:
             is_certain = wrong is verdict.violation
@@ -107,13 +109,10 @@ def traced_run(trace: Trace, profile: Profile, fallbacks: Fallbacks = ()) -> Tra
             alarms=tuple(alarms),
         )
         positions.append(position)
-    why = verdict.reason or "Raft allows every step"
-    if verdict.violation is not None:
-        why = f"{verdict.violation.name} in step {first_shown}; later steps are not checked"
     names = ", ".join(f"S{number} is {name}" for number, name in sorted(trace.names.items()))
     hidden = frozenset(name for name, times in trace.steps.times_shown.items() if not times)
-    said = f"{WORDS[verdict.verdict]}: {why}"
-    return TracedRun(f"a trace ({names})", tuple(positions), hidden, headings, said, first_shown)
+    answer = trace_answer(verdict, ())
+    return TracedRun(f"a trace ({names})", tuple(positions), hidden, headings, answer, first_shown)
 
 
 def _state_after(before: NodeState, step: TraceStep) -> NodeState:

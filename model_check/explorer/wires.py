@@ -20,16 +20,16 @@ from model_check.explorer.traces import ShownProof, TracedRun
 from model_check.kernel.actions import Deliver, Occur
 from model_check.kernel.counterexample import Moment
 from model_check.kernel.node import Outcome
-from model_check.output.verdicts import WORDS
 from model_check.stepped.protocol.observed import AdapterSend
+from model_check.wire.answer import wire_answer
 from model_check.wire.calls import LEADER_REQUESTS, RESPONSES, TappedReply, TappedRequest
 from model_check.wire.format import ServerLabel
 from model_check.wire.quotes import quoted_fields, quoted_what
 from model_check.wire.recording import WireRecording
-from model_check.wire.report import QuotedRecord, WireVerdict, wire_headline
+from model_check.wire.report import QuotedRecord, WireReport
 from model_check.wire.verdict import quoted
 from raft_ref import HeartbeatTimeout, NodeState, PersistentState, Restart, RoleName
-from raft_ref.support.text import abridged, listed, shortened
+from raft_ref.support.text import abridged, shortened
 from spec.observation.observed_step import BARE_ROLES
 
 MOST_LINES = 100_000
@@ -49,8 +49,9 @@ class _WireAction:
     sent: list[AdapterMessage] = field(default_factory=list)
 
 
-def wire_run(wire: WireRecording, verdict: WireVerdict) -> TracedRun:
-    """The requests and replies of a wire that has been judged."""
+def wire_run(wire: WireRecording, report: WireReport) -> TracedRun:
+    """The requests and replies of a wire, which is the one run of ``report``."""
+    (verdict,) = report.wires
     numbers = {name: n for n, name in enumerate(sorted(wire.servers, key=_in_order), start=1)}
     end = verdict.findings[0].line if verdict.findings else None
     first = max((end or 0) - MOST_LINES, 0)
@@ -78,16 +79,16 @@ def wire_run(wire: WireRecording, verdict: WireVerdict) -> TracedRun:
             alarms=tuple(alarms.get(number, ())),
         )
         positions.append(position)
-    names = listed([f"S{number} is {name}" for name, number in numbers.items()], 9)
     part = f", at most {MOST_LINES:,} of its lines" * (wire.lines > MOST_LINES)
     return TracedRun(
-        name=f"a wire ({names}){part}",
+        name=f"a wire{part}",
         positions=tuple(positions),
         hidden=frozenset({"log", "commit_index"}),
         headings={n: each.heading for n, each in enumerate(actions, start=1) if each.heading},
-        verdict=f"{WORDS[verdict.verdict]}: {wire_headline(verdict)}",
+        answer=wire_answer(report, None),
         first_shown=(end and position_of(end)) or 0,
         source="messages have",
+        names=[*map(_name_of, numbers)],
         proofs=[
             ShownProof(
                 each.rule,
@@ -132,7 +133,7 @@ class _WireActions:
         server = self._numbers[self._wire.owners[record["life"]]]
         action: SubjectAction = Occur(server, Restart() if event == "up" else HeartbeatTimeout())
         state = self._update(server, role="follower") if event == "up" else self._states[server]
-        heading = f"S{server} {'starts' if event == 'up' else 'applies'}"
+        heading = "starts" if event == "up" else "applies"
         return _WireAction(server, action, heading, state, [quoted(self._wire, (line, ""))])
 
     def _of_call(
@@ -181,7 +182,7 @@ class _WireActions:
             state = self._update(server, request.term, "follower", sender if is_vote else None)
         elif reply is not None and reply.is_binding and reply.term > state.current_term:
             state = self._update(server, reply.term, "follower")
-        heading = f"S{server} {'sends ' * (reply is None)}{message.kind}"
+        heading = f"{'sends ' * (reply is None)}{message.kind}"
         action: SubjectAction = Occur(server, HeartbeatTimeout())  # see `TracedRun.headings`
         return _WireAction(server, action, heading, state, [shown], [message])
 
@@ -236,6 +237,12 @@ def _text(records: list[QuotedRecord]) -> str:
 
 def _sentence(text: str) -> str:
     return abridged(f"{text[:1].upper()}{text[1:]}.", 600)
+
+
+def _name_of(server: ServerLabel) -> str:
+    """The name of a server in the picture: S0 for the one that the findings call server 0."""
+    label = str(server)
+    return abridged(f"S{label}" if label.isdecimal() else label, 24)
 
 
 def _in_order(name: ServerLabel) -> tuple[int, str]:

@@ -310,14 +310,18 @@ def _failed_write_hint(judged: JudgedHistory, refuted: RefutedLines) -> str:
     return ""
 
 
+def describe_time(time: float, lines: Mapping[float, int]) -> str:
+    """Return a time of a history with its unit: as a line of the file, if ``lines`` has that."""
+    return f"line {lines[time]}" if time in lines else f"time {time}"
+
+
 def _order_as_steps(refuted: RefutedLines, lines: Mapping[float, int]) -> Iterator[RunStep]:
     """Yield the last operations of the explained order, and then the wrong answer, marked."""
     order = refuted.found.impasse.order
     refusal = refuted.found.impasse.refusals[0]
     first = max(len(order) - SHOWN, 0)
     for index, operation in enumerate([*order[first:], refusal.operation], first):
-        invoked = operation.invoked
-        start = f"line {lines[invoked]}" if invoked in lines else f"time {invoked}"
+        start = describe_time(operation.invoked, lines)
         end = "on"
         if isinstance(operation, Completed):
             end = f"to {lines.get(operation.responded, operation.responded)}"

@@ -6,7 +6,6 @@ from pathlib import Path
 from model_check.explain.causes import ExplainedRun
 from model_check.linearizability.judging import JudgedHistory
 from model_check.output.answer import Answer, Finding
-from model_check.output.rows import by_label, joined
 from model_check.pages.environment import environment, write_page
 from model_check.pages.history import history_timeline
 from model_check.wire.answer import QuotedMessages
@@ -33,8 +32,6 @@ def write_answer(answer: Answer, command: str, path: Path) -> None:
         quoted_fields=quoted_fields,
         has_history=lambda finding: isinstance(finding.drawing, JudgedHistory),
         history_timeline=history_timeline,
-        by_label=by_label,
-        joined=joined,
         shell=shlex.join,
     )
 

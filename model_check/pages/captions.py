@@ -24,6 +24,7 @@ from model_check.stepped.describe import (
     describe_members,
     describe_message,
     event_predicate,
+    server_name,
     with_own_name,
 )
 from model_check.stepped.describe_violation import violation_effect
@@ -106,7 +107,7 @@ def brief(message: AnyMessage) -> str:
         return describe_message(message)
     match message:
         case Forged(sender, forged):
-            return f"{brief(forged)}, forged by S{sender}"
+            return f"{brief(forged)}, forged by {server_name(sender)}"
         case AdapterMessage():
             known = understood(message)
             if known is None or isinstance(known, PullMessage):
@@ -181,9 +182,9 @@ def heading_of(moment: AnyMoment) -> str:
     """An action in a few words, without the server at which it happens."""
     match moment.action:
         case Deliver(message):
-            return f"from S{message.source}: {brief(message)}"
+            return f"from {server_name(message.source)}: {brief(message)}"
         case Lose(message):
-            return f"lost, from S{message.source}: {brief(message)}"
+            return f"lost, from {server_name(message.source)}: {brief(message)}"
         case Occur(event=event):
             return event_predicate(event)
 
@@ -222,7 +223,7 @@ def effect_of(moment: AnyMoment) -> str:
         f"snapshot to {new.snapshot_index}": is_compacted,
         f"log to {new.last_index}": old != new,
         f"commit {after.commit_index}": before.commit_index != after.commit_index,
-        f"votes S{after.voted_for}": after.voted_for not in (None, moment.node)
+        f"votes {server_name(after.voted_for)}": after.voted_for not in (None, moment.node)
         and (before.current_term, before.voted_for) != (after.current_term, after.voted_for),
     }
     return next((text for text, applies in effects.items() if applies), "")

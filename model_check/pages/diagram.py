@@ -26,6 +26,7 @@ from model_check.stepped.describe import (
     describe_outputs,
     describe_way,
     listed,
+    server_name,
 )
 from model_check.stepped.state_changes import changes
 from raft_ref import ChangeRefused, NodeId, ReadLost, ReadReady, role_name
@@ -153,7 +154,7 @@ def diagram(
     return Diagram(
         width=MARGIN + COLUMN * len(run.initial) - GUTTER + 2,
         height=bottom,
-        servers=tuple((_line(server), f"S{server}") for server in servers),
+        servers=tuple((_line(server), server_name(server)) for server in servers),
         segments=tuple(
             segment for server in servers for segment in _segments(server, run, boxes, bottom)
         ),

@@ -21,6 +21,7 @@ from pygments.lexers import get_lexer_by_name
 
 from model_check.output.files.kinds import PAGE
 from model_check.output.files.writer import write
+from model_check.output.rows import by_label, joined
 from model_check.pages.captions import alarms_of
 from model_check.pages.logs import log_table
 from model_check.pages.states import state_view, term_class
@@ -28,7 +29,7 @@ from model_check.pages.timeline import timeline
 from model_check.stepped.describe import describe_members, server_name
 from model_check.stepped.describe_violation import plain_name, violation_clause
 from raft_ref import role_name
-from raft_ref.support.text import printable
+from raft_ref.support.text import abridged, printable
 from spec.rule_forms import CoreFunction
 from spec.rules import RULES_BY_ID
 
@@ -72,7 +73,9 @@ def environment(*packages: str, site: str | None = None) -> Environment:
     )
     environment.globals |= {"site": site, "rules_by_id": RULES_BY_ID, "state_view": state_view}
     environment.globals |= {"log_table": log_table, "timeline": timeline, "alarms_of": alarms_of}
+    environment.globals |= {"by_label": by_label, "joined": joined}
     environment.filters |= {
+        "abridged": abridged,
         "clause": violation_clause,
         "plain_name": plain_name,
         "role": role_name,

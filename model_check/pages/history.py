@@ -5,9 +5,10 @@ the answer that its client got. `history_timeline` draws the operations around t
 in lanes by client. ``history_timeline.html.j2`` shows them.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Literal, NamedTuple
 
+from model_check.histories.answer import describe_time
 from model_check.linearizability.format import AnyOperationLine
 from model_check.linearizability.history import Time
 from model_check.linearizability.judging import JudgedHistory
@@ -59,6 +60,8 @@ class HistoryTimeline(NamedTuple):
     columns: int
     stuck: int
     """The column of the answer that cannot be explained."""
+    places: Mapping[Time, str]
+    """Where the file has each time, as the terminal says it."""
 
 
 def history_timeline(judged: JudgedHistory) -> HistoryTimeline | None:
@@ -81,7 +84,12 @@ def history_timeline(judged: JudgedHistory) -> HistoryTimeline | None:
         lane.bars.append((bar, first, last))
     lanes.sort(key=lambda each: (len(each.client), each.client))
     stuck = column[judged.found.found.impasse.refusals[0].operation.responded]
-    return HistoryTimeline(bars, lanes, len(times) + 1, stuck)
+    return HistoryTimeline(bars, lanes, len(times) + 1, stuck, _places(judged, times))
+
+
+def _places(judged: JudgedHistory, times: Sequence[Time]) -> dict[Time, str]:
+    lines = judged.history.line_numbers()
+    return {time: describe_time(time, lines) for time in times}
 
 
 def _bars(judged: JudgedHistory, found: RefutedLines) -> Iterator[OperationBar]:

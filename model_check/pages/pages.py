@@ -14,6 +14,7 @@ from jinja2 import Environment
 from model_check.explain.bounds import describe_bounds
 from model_check.explain.statements import STATEMENTS, describe_exercised
 from model_check.liveness.step_bugs import STEP_BUGS
+from model_check.output.answer import Answer
 from model_check.pages.diagram import diagram
 from model_check.pages.environment import environment, write_page
 from model_check.pages.proof import proof_drawing
@@ -54,14 +55,14 @@ def found_page(run: MutantRun) -> MutantPage:
     )
 
 
-def write_mutants(runs: Sequence[MutantRun], directory: Path) -> None:
-    """Write a page for each of ``runs``, and an index, into ``directory``.
+def write_mutants(runs: Sequence[MutantRun], answer: Answer, directory: Path) -> None:
+    """Write a page for each of ``runs``, and an index with the ``answer``, into ``directory``.
 
     The pages are self-contained, without network or scripts.
 
     Raises: OSError: if a file cannot be written.
     """
-    write_mutant_pages(gallery_templates(directory), [*map(found_page, runs)], directory)
+    write_mutant_pages(gallery_templates(directory), [*map(found_page, runs)], directory, answer)
 
 
 def write_rules(directory: Path) -> None:
@@ -94,9 +95,11 @@ def gallery_templates(directory: Path, site: str | None = None) -> Environment:
     return pages
 
 
-def write_mutant_pages(pages: Environment, results: Sequence[MutantPage], directory: Path) -> None:
-    """Write the page of each result, and their index."""
-    write_page(pages, "mutants", directory / "index.html", results=results)
+def write_mutant_pages(
+    pages: Environment, results: Sequence[MutantPage], directory: Path, answer: Answer | None = None
+) -> None:
+    """Write the page of each result, and their index, with the ``answer`` of a command."""
+    write_page(pages, "mutants", directory / "index.html", results=results, answer=answer)
     for number, result in enumerate(results):
         run = result.run
         breach = None

@@ -48,6 +48,8 @@ class StateView:
     cells: tuple[LogCell, ...]
     facts: tuple[str, ...]
     """Its configurations, and the contents of its role and of its disk."""
+    added: tuple[tuple[str, bool], ...]
+    """Each field that a variant adds, with its value, and whether it differs."""
 
     @property
     def differences(self) -> list[str]:
@@ -73,13 +75,15 @@ def state_view(
     now = _fields(state)
     then = _fields(other)
     changed = frozenset(field for field in now if now[field] != then[field])
-    return StateView(state, hidden, changed, cells, _facts(state, hidden))
+    before = {*_added(other)}
+    added = tuple((text, text not in before) for text in _added(state))
+    return StateView(state, hidden, changed, cells, _facts(state, hidden), added)
 
 
 def describe_state(state: NodeState, hidden: Collection[str] = ()) -> str:
     """All of a state that can be observed, in one line."""
     shown = (text for field, text in _fields(state).items() if field not in hidden)
-    return ", ".join((*shown, *_facts(state, hidden)))
+    return ", ".join((*shown, *_added(state), *_facts(state, hidden)))
 
 
 def term_class(term: int) -> str:
@@ -97,9 +101,12 @@ def _fields(state: NodeState) -> dict[str, str]:
     }
 
 
+def _added(state: NodeState) -> list[str]:
+    return [f"{name} = {describe_value(it)}" for name, it in added_to_state(state).items()]
+
+
 def _facts(state: NodeState, hidden: Collection[str]) -> tuple[str, ...]:
-    added = (f"{name} = {describe_value(it)}" for name, it in added_to_state(state).items())
-    return (*_of_members(state, hidden), *_of_role(state.role), *added, *_of_disk(state))
+    return (*_of_members(state, hidden), *_of_role(state.role), *_of_disk(state))
 
 
 def _of_members(state: NodeState, hidden: Collection[str]) -> Iterator[str]:

@@ -157,7 +157,7 @@ def timeline(
         wrong = alarms.get(number, ())
         after = moment.outcome and moment.outcome.state
         heading = headings.get(number)
-        cause = heading.partition(" ")[2] if heading else cause_of(moment)
+        cause = heading or cause_of(moment)
         changed = changes(moment.before, after) if moment.before and after else []
         # Its arrow needs a gap in each row that it passes.
         action = moment.action

@@ -11,9 +11,24 @@ from functools import partial
 
 from model_check.raft.check import CheckResult, Setup
 from model_check.raft.monitored import core_steps
-from spec.monitor.fallbacks import FallbackChoice, Fallbacks, ViolatingRun, rules_behind
+from model_check.raft.mutants.catalogue import ALL_MUTANTS
+from model_check.raft.named_core import NamedCore
+from spec.monitor.fallbacks import (
+    FallbackChoice,
+    Fallbacks,
+    ViolatingRun,
+    fallbacks_for,
+    rules_behind,
+)
 from spec.monitor.profiles import Profile, profile_named
 from spec.monitor.run import rule_violations
+
+
+def core_fallbacks(named: NamedCore, given: Profile | None) -> Fallbacks:
+    """The deviations that may be added to the user's profile for a core. A mutant of the catalogue
+    that is meant to break a rule gets none."""
+    mutant = ALL_MUTANTS.get(named.mutant or "")
+    return () if mutant and mutant.breaks else fallbacks_for(given)
 
 
 def is_cleared(finding: CheckResult, profile: Profile) -> bool:

@@ -10,16 +10,21 @@ from pathlib import Path
 
 import raft_ref
 
+_CORE = Path(raft_ref.__file__).parent
+
+
+def core_files() -> list[Path]:
+    """The files of the reference core, apart from the one that only exports its names."""
+    paths = {*_CORE.glob("*.py"), *_CORE.glob("extensions/*.py")}
+    return sorted(paths - {_CORE / "__init__.py"})
+
 
 def code_identity(own: str | None) -> dict[str, str]:
-    """A digest of each file of the core, apart from the one that only exports its names.
+    """A digest of each of the `core_files`, and of the user's file.
 
     ``own`` is the name of a core or mutant: see `model_check.raft.own_core`.
     """
-    core = Path(raft_ref.__file__).parent
-    paths = sorted([*core.glob("*.py"), *core.glob("extensions/*.py")])
-    paths.remove(core / "__init__.py")
-    files = {path.relative_to(core.parent).as_posix(): path for path in paths}
+    files = {path.relative_to(_CORE.parent).as_posix(): path for path in core_files()}
     place = (own or "").rpartition(":")[0]
     if place.endswith(".py"):
         files[place] = Path(place)

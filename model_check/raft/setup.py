@@ -204,10 +204,11 @@ class Setup:
         # Each has its own type of what is in flight, which only the network itself looks into.
         return cast(RaftNetwork, networks[self.network])
 
-    def system(self, *, is_searched: bool = False) -> RaftSystem:
-        """The closed system to explore; see `RaftNode.is_searched`."""
+    def system(self, *, is_searched: bool = False, has_variant_bound: bool = True) -> RaftSystem:
+        """The closed system to explore. The arguments are attributes of its `RaftNode`."""
         node = self.node()
         node.is_searched = is_searched
+        node.has_variant_bound = has_variant_bound
         chosen = self.run_properties if self.any_events else self.chosen_properties
         if not self.rules:
             return disk_system(node, self.network_object(), chosen)

@@ -191,6 +191,8 @@ class RaftNode(Node[NodeState, Event, Output, Message]):
     """What its adapter would declare besides its features, such as ``unique_ids``."""
     additions = NO_ADDITIONS
     """What a user's variant declares."""
+    has_variant_bound = True
+    """Whether the variant's ``bound`` rules steps out. A user who chooses each step needs none."""
     is_searched = False
     """Whether all of its states are to be explored, so that they must be finitely many."""
 
@@ -246,7 +248,7 @@ class RaftNode(Node[NodeState, Event, Output, Message]):
         ):
             return False
         bound = self.additions.variant.bound
-        return bound is None or holds(bound, after)
+        return bound is None or not self.has_variant_bound or holds(bound, after)
 
     @property
     def _longest_log(self) -> int:

@@ -9,6 +9,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import cache
 from inspect import unwrap
+from pathlib import Path
 from typing import Any
 
 from model_check.raft.additions import NO_ADDITIONS, Additions
@@ -152,6 +153,12 @@ def names_of(named: NamedCore) -> Mapping[str, object]:
         return {}
     classes = {each.__name__: each for each in reversed(additions_of(named).classes)}
     return {**classes, **_globals_of(named)}
+
+
+def files_of(named: NamedCore) -> list[Path]:
+    """The files of the user's code that ``named`` names, with those that it imports."""
+    modules = own_code([_globals_of(named)], [named.place]).modules if named.is_own else ()
+    return [Path(file) for module in modules if (file := module.get("__file__"))]
 
 
 def with_rules_of(stated: StatedRules, checker: RuleChecker) -> RuleChecker:

@@ -7,6 +7,7 @@ declares for its library. A `Forged` message was made up by a search, not sent b
 
 import json
 from collections.abc import Callable, Iterator, Sequence
+from contextvars import ContextVar
 from dataclasses import fields, is_dataclass
 from typing import assert_never
 
@@ -106,9 +107,16 @@ type AnyOutcome = (
 type AnyReplay = RaftReplay | MostGeneralRun | AdapterReplay
 
 
+SERVER_NAMES: ContextVar[Sequence[str]] = ContextVar("SERVER_NAMES", default=())
+"""The names of servers 1, 2, and so on, while a recording with names of its own is described."""
+
+
 def server_name(server: NodeId | None) -> str:
-    """``S1``, as in the paper's figures."""
-    return "none" if server is None else f"S{server}"
+    """``S1``, as in the paper's figures, unless there are `SERVER_NAMES`."""
+    if server is None:
+        return "none"
+    names = SERVER_NAMES.get()
+    return names[server - 1] if names else f"S{server}"
 
 
 MOST_ENTRIES = 20

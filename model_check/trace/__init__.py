@@ -50,13 +50,13 @@ grows only with elections and potential violations.
   double votes. `single_steps` has the checks that need no earlier step, and `property_checks` those
   that do.
 - The whole check: `monitor` takes one step at a time, `judge` a whole trace, and `fallbacks` allows
-  the known safe deviations.
+  the known safe deviations. `check` joins these into the verdict that users get.
 
 `verdict` has the result, and `milestones` says whether a trace shows enough for a pass. `answer`,
 with `describe`, and `report` give it in words and as JSON. `migration` upgrades an old header.
 
 **To add a format**, write a reader like `etcd/`. Name it in `files`, and its default profile in
-`model_check.cli.trace`. A reader must never make a correct server look wrong. So give ``UNSET`` for
+`check`. A reader must never make a correct server look wrong. So give ``UNSET`` for
 a missing value, ``UnmodelledEvent`` for an event outside the rules, ``TraceError`` for an
 unreadable line, and only the ``Claims`` that the log guarantees.
 

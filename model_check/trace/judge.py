@@ -1,9 +1,8 @@
 """Checks a *trace*, the logged steps of a real Raft cluster, against Raft's rules and properties.
 
-`judge_trace` is the entry point, once `files` has read the trace. It takes the steps in an order in
-which each message is sent before it arrives (`order`), and stops at the first that Raft does not
-allow. A trace may show only some fields, so a step fails only if no values of the others would make
-it legal.
+`judge_trace` takes the steps in an order in which each message is sent before it arrives (`order`),
+and stops at the first that Raft does not allow. A trace may show only some fields, so a step fails
+only if no values of the others would make it legal.
 """
 
 from collections.abc import Callable

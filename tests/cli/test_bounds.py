@@ -9,10 +9,10 @@ import pytest
 from model_check.cli.check import check_command
 from model_check.cli.conform_explore import conform_explore_command
 from model_check.cli.main import run
-from model_check.cli.trace import PROFILE_OF
 from model_check.kernel.option import Option, options_of
 from model_check.raft.bounds import OF_THE_CORE, Bounds
 from model_check.raft.check import Means, Setup
+from model_check.trace.check import PROFILE_OF
 from model_check.trace.files import TraceFormat
 
 DECLARED: dict[str, tuple[Option, object]] = {

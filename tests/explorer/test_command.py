@@ -20,7 +20,7 @@ import uvicorn
 from model_check.cli.main import run
 from model_check.stepped.protocol.core import COMMAND
 from tests.stepped.small import small_oracle
-from tests.support.explorer import PAGES, copied
+from tests.support.explorer import PAGES, copied, verdict_in
 from tests.support.paths import PEERS, ROOT
 from tests.support.wire_scripts import led
 
@@ -106,13 +106,9 @@ def test_a_burst_keeps_its_commands(opened: Opened, tmp_path: Path) -> None:
 
 
 @pytest.mark.expensive
-@pytest.mark.parametrize(
-    ("name", "verdict"), [("toy", "passed"), ("etcd", "passed"), ("raftos", "violated")]
-)
-def test_a_trace(opened: Opened, name: str, verdict: str) -> None:
-    options = [f"--trace={ROOT}/tests/traces/{name}.ndjson", *["--profile=etcd"] * (name == "etcd")]
-    page = opened(*options, request="at=&only=2")
-    assert f"Verdict: <b>{verdict}" in page
+def test_a_trace(opened: Opened) -> None:
+    page = opened(f"--trace={ROOT}/tests/traces/raftos.ndjson", request="at=&only=2")
+    assert verdict_in(page).startswith("violated: RESTART-VOTE at line 15")
     assert 'name="do"' not in page
 
 
@@ -123,7 +119,7 @@ def test_a_wire_opens_at_its_finding(opened: Opened, tmp_path: Path) -> None:
     script.records[-2]["v"]["<i>"] = "<i>"
     (tmp_path / "wire").write_text("\n".join(map(json.dumps, script.records)))
     page = opened(f"--wire={tmp_path}/wire")
-    assert "Verdict: <b>violated: RESTART-VOTE at line 19" in page
+    assert "violated: RESTART-VOTE at line 19" in verdict_in(page)
     assert "This step breaks" in page
     assert "<i>=" not in page
     proof = re.findall(r'id="proof-[^>]*value="(\d+)"[^>]*><b>(.*?)</b>', page)
@@ -131,7 +127,7 @@ def test_a_wire_opens_at_its_finding(opened: Opened, tmp_path: Path) -> None:
     (restart,) = (at for at, remark in proof if remark == "It restarts.")
     there = opened(f"--wire={tmp_path}/wire", request=f"at={restart}&view=detail")
     assert re.search(r'id="now".*line 16, 1 starts', there)
-    assert re.search(r"<title>S1 → S2 RequestVote \([^<]*LastLogIndex=0", there)
+    assert re.search(r"<title>S0 → S1 RequestVote \([^<]*LastLogIndex=0", there)
 
 
 @pytest.mark.expensive

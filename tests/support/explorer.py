@@ -31,6 +31,11 @@ def copied(html: str) -> str:
     return unescape(html.partition("readonly>")[2].partition("</textarea>")[0])
 
 
+def verdict_in(html: str) -> str:
+    """The verdict that a page of the explorer states, with its reason; empty if it states none."""
+    return unescape(html.partition('<b id="verdict">')[2].partition("</b>")[0])
+
+
 def passes(source: str) -> bool:
     names = {}
     exec(source, names)  # noqa: S102 - our own output

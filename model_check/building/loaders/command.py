@@ -6,9 +6,10 @@ in general no source. Only a Python program can be traced, to locate a bug in it
 """
 
 from dataclasses import dataclass, replace
+from pathlib import Path
 
 from model_check.building.probed import ProbedBuild
-from model_check.building.projects.probed import probed_script, python_program
+from model_check.building.projects.probed import modules_beside, probed_script, python_program
 from model_check.building.projects.python_adapter import seems_provable
 from model_check.building.session import BuildSession
 from model_check.building.target import CommandTarget, Target
@@ -27,6 +28,9 @@ class _ScriptTarget(CommandTarget):
     """A Python program, which is traced where it is."""
 
     has_sources: bool = True
+
+    def python_files(self) -> list[Path]:
+        return modules_beside(self.words)
 
     def probed(
         self, settings: Adapter, session: BuildSession, *, is_for_search: bool = True

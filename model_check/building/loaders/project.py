@@ -27,7 +27,12 @@ from model_check.building.projects.base import built_base, choose_project_base
 from model_check.building.projects.build import build_project
 from model_check.building.projects.file import Project
 from model_check.building.projects.go_modules import own_module
-from model_check.building.projects.probed import language_of, probed_project, sources_in
+from model_check.building.projects.probed import (
+    language_of,
+    modules_beside,
+    probed_project,
+    sources_in,
+)
 from model_check.building.projects.python_adapter import project_seems_provable
 from model_check.building.projects.threads import start_failure
 from model_check.building.session import BuildSession
@@ -89,6 +94,9 @@ class _ProjectTarget(Target):
     def named_files(self) -> list[Path]:
         words = shlex.split(self.description, comments=True)
         return [self.project.directory / word for word in words]
+
+    def python_files(self) -> list[Path]:
+        return modules_beside(shlex.split(self.description, comments=True), self.project.directory)
 
     def release(self, version: str, settings: Adapter, session: BuildSession) -> tuple[str, ...]:
         def build() -> tuple[str, ...]:

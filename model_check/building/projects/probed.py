@@ -274,6 +274,14 @@ def python_program(command: Sequence[str], directory: Path = Path()) -> Path | N
     return None
 
 
+def modules_beside(command: Sequence[str], directory: Path = Path()) -> list[Path]:
+    """Return the modules in the folder of the `python_program`, and in the packages there."""
+    if (script := python_program(command, directory)) is None:
+        return []
+    packages = (each.parent for each in script.parent.glob("*/__init__.py"))
+    return [*script.parent.glob("*.py"), *(it for each in packages for it in each.rglob("*.py"))]
+
+
 def _traced(
     adapter: Adapter, root: Path, known: Mapping[str, str], scratch: Path, *, is_for_search: bool
 ) -> ProbedProject:

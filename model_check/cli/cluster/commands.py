@@ -16,9 +16,9 @@ import click
 from model_check.adequacy import OF_SERVICE
 from model_check.cli.cluster import admin
 from model_check.cli.cluster.errors import complaining
-from model_check.cli.exit_codes import EXIT_USAGE, exit_code
+from model_check.cli.exit_codes import EXIT_USAGE
 from model_check.cli.options import usage
-from model_check.cli.options.common import jobs_option, json_option
+from model_check.cli.options.common import answer_html_option, jobs_option, json_option
 from model_check.cli.options.groups import composite_field, pass_options
 from model_check.cli.options.untested import untested_option
 from model_check.cli.options.values import POSITIVE, CountOption, DurationOption
@@ -191,7 +191,7 @@ def demo_command(*, directory: Path | None) -> int:
     Runs three servers on this machine, kills the leader and restarts it, and replaces a server
     while a client writes. Then checks the traces of all servers, as raft-ref trace does.
 
-    Exit codes: 0 the traces conform, 1 they do not, 2 the cluster could not run.
+    Exit codes: 0 the traces conform, 1 they do not, 2 the cluster could not run, 4 inconclusive.
     """
     with (
         complaining(),
@@ -201,7 +201,7 @@ def demo_command(*, directory: Path | None) -> int:
     ):
         from model_check.cli.cluster.demo import play
 
-        return exit_code(is_wrong=not play(Path(name)))
+        return play(Path(name)).exit_code
 
 
 @cluster_command.command("torture")
@@ -218,6 +218,7 @@ def demo_command(*, directory: Path | None) -> int:
 @_trace_option
 @untested_option(OF_SERVICE)
 @json_option
+@answer_html_option
 def torture_command(
     *,
     allow_untested: frozenset[str],
@@ -228,6 +229,7 @@ def torture_command(
     clients: int,
     directory: Path | None,
     json_path: Path | None,
+    html_path: Path | None,
 ) -> int:
     """Inject faults into a live cluster, then check that nothing was lost.
 
@@ -250,7 +252,7 @@ def torture_command(
         scale = TortureScale(
             servers=servers, clients=clients, seconds=seconds, seed=seed, traces=traces
         )
-        return run_torture(scale, directory, json_path, allow_untested)
+        return run_torture(scale, directory, json_path, html_path, allow_untested)
 
 
 @cluster_command.command("simulate")
@@ -278,6 +280,7 @@ def torture_command(
 @_trace_option
 @untested_option(OF_SERVICE)
 @json_option
+@answer_html_option
 def simulate_command(
     *,
     allow_untested: frozenset[str],
@@ -290,6 +293,7 @@ def simulate_command(
     jobs: int,
     directory: Path | None,
     json_path: Path | None,
+    html_path: Path | None,
 ) -> int:
     """Run the servers many times with a simulated clock, network and disk.
 
@@ -320,7 +324,7 @@ def simulate_command(
             traces=traces,
         )
         series = Series(scale=of_each, seed=seed, runs=runs)
-        return run_simulations(series, jobs, directory, json_path, allow_untested)
+        return run_simulations(series, jobs, directory, json_path, html_path, allow_untested)
 
 
 for _command in admin.COMMANDS:

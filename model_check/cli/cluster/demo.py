@@ -9,13 +9,14 @@ from pathlib import Path
 
 import click
 
+from model_check.output.answer import Answer
+from model_check.trace.answer import trace_answer
+from model_check.trace.check import check_trace
 from model_check.trace.files import read_trace
-from model_check.trace.judge import judge_trace
-from model_check.trace.verdict import TraceVerdict
 from raft_ref.cluster.io.client import ClientError, ReplyValue
 from raft_ref.cluster.io.local_cluster import LocalCluster, Member, wait_for
 from raft_ref.cluster.io.session import SessionClient
-from spec.monitor.profiles import PAPER
+from spec.monitor.profiles import profile_named
 
 SERVERS = 3
 WRITES = 20
@@ -25,8 +26,8 @@ SNAPSHOTS = "\n[snapshots]\nentries = 50\n"
 """Far fewer than by default, so that the new server needs a snapshot."""
 
 
-def play(directory: Path) -> bool:
-    """Play the tutorial; True if the traces of the servers conform.
+def play(directory: Path) -> Answer:
+    """Play the tutorial, and return the answer on the traces of the servers.
 
     Raises:
         ClientError, TimeoutError: if the cluster does not work as it should.
@@ -38,14 +39,15 @@ def play(directory: Path) -> bool:
     return _judge(cluster)
 
 
-def _judge(cluster: LocalCluster) -> bool:
-    verdict: TraceVerdict = judge_trace(read_trace(cluster.traces, "raft-ref"), PAPER)
+def _judge(cluster: LocalCluster) -> Answer:
+    verdict = check_trace(read_trace(cluster.traces, "raft-ref"), profile=profile_named("strict"))
+    answer = trace_answer(verdict, ())
     steps = f"{verdict.matched:,} of {len(verdict.trace.steps):,} steps"
-    if verdict.verdict == "conforms":
+    if answer.is_pass:
         click.echo(f"\nthe traces conform: Raft allows {steps} that the servers took")
-        return True
-    click.echo(f"\nthe traces do not conform: raft-ref trace says why; {steps} are allowed")
-    return False
+    else:
+        click.echo(f"\nthe check of the traces is {answer.first_line}")
+    return answer
 
 
 @dataclass

@@ -27,6 +27,7 @@ def run_simulations(
     jobs: int,
     chosen: Path | None,
     json_path: Path | None,
+    html_path: Path | None,
     allow_untested: frozenset[str],
 ) -> int:
     """Simulate the runs, judge them, and return the exit code."""
@@ -41,7 +42,9 @@ def run_simulations(
         )
     kept = _keep_last_run(series, total, chosen)
     report = simulation_report(series, total, seconds, kept)
-    return give_answer(simulation_answer(series, total, seconds), report, json_path=json_path)
+    return give_answer(
+        simulation_answer(series, total, seconds), report, json_path=json_path, html_path=html_path
+    )
 
 
 def _simulated(series: Series, jobs: int) -> Total:

@@ -37,7 +37,11 @@ from raft_ref.cluster.torture.run import (
 
 
 def run_torture(
-    scale: TortureScale, chosen: Path | None, json_path: Path | None, allow_untested: frozenset[str]
+    scale: TortureScale,
+    chosen: Path | None,
+    json_path: Path | None,
+    html_path: Path | None,
+    allow_untested: frozenset[str],
 ) -> int:
     """Run a cluster under faults, judge the run, and return the exit code.
 
@@ -54,7 +58,9 @@ def run_torture(
         is_worth_keeping = chosen is not None or overall(judged) != "holds"
         kept = str(directory) if is_worth_keeping else None
         report = torture_report(scale, outcome, judged, kept)
-        return give_answer(torture_answer(scale, outcome, judged), report, json_path=json_path)
+        return give_answer(
+            torture_answer(scale, outcome, judged), report, json_path=json_path, html_path=html_path
+        )
     finally:
         if is_worth_keeping:
             click.echo(f"settings, logs, traces and {HISTORY} are in {directory}", err=True)

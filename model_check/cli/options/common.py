@@ -117,6 +117,8 @@ def html_option[F: Callable[..., Any]](contents: str) -> Callable[[F], F]:
     )
 
 
+answer_html_option = html_option("the whole answer, with the steps of each finding")
+
 show_option = click.option(
     "--show",
     type=click.Choice(["table", "mermaid", "pytest"]),

@@ -80,6 +80,8 @@ class ReplayResult(AdapterResult):
     """If the run has stopped at a custom event that the adapter lacks: the explanation."""
     undecided_healing: str = ""
     """The reason why the final fault-free phase could not be checked; otherwise empty."""
+    open_question: str = ""
+    """The reason for ``inconclusive`` if the run needs a deviation that may be a bug."""
     availability_limits: tuple[AvailabilityLimit, ...] = ()
     """The run's stalls under lasting faults that are only limits, not findings."""
 
@@ -121,6 +123,7 @@ class ReplayResult(AdapterResult):
         A run that cannot be taken to its end is inconclusive: the implementation may still have the
         bug, and only name a field differently.
         """
-        if not self.findings and self.run.not_enabled is None and not self.undecided_healing:
+        is_open = self.run.not_enabled is not None or self.undecided_healing or self.open_question
+        if not self.findings and not is_open:
             return None
         return verdict_on(self.findings, conforms=False)

@@ -100,6 +100,9 @@ class PlayedSchedule:
         elif verdict == "played" and self.line and self.line != schedule.lines[-1][0]:
             verdict = "inconclusive"
             reason = f"an accepted finding ends the run at line {self.line}"
+        elif verdict == "played" and replay.open_question:
+            verdict = "inconclusive"
+            reason = replay.open_question
         return replace(self, replay=replay, verdict=verdict, reason=reason)
 
 

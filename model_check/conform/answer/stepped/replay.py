@@ -31,7 +31,8 @@ def replay_summary(replay: ReplayResult) -> SearchSummary:
     """Return the summary of a replayed schedule."""
     setup = replay.setup
     run = replay.run
-    reason = replay.undeclared or replay.undecided_healing or why_unreproduced(run)
+    undecided = replay.undeclared or replay.undecided_healing or replay.open_question
+    reason = undecided or why_unreproduced(run)
     has_diverged = run.not_enabled is not None and not replay.undeclared
     if has_diverged:
         reason += "; run raft-ref conform again, which adapts its runs to what your servers send"
@@ -60,6 +61,8 @@ def schedule_summary(played: PlayedSchedule, saved: str) -> SearchSummary:
     if is_finding(saved):
         ending = f"it was saved for {saved}, which does not occur in this replay"
         advice = MAY_BE_FIXED if played.has_diverged else advice
+    if played.reason and played.reason == played.replay.open_question:  # it says what to do
+        advice = ""
     has_run = run.moments and not played.replay.findings
     return replace(
         summary,
