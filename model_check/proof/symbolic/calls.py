@@ -62,6 +62,7 @@ _OBJECT_METHODS = ("__init__", "__getattribute__", "__new__", "__eq__")
 _SPECIAL_OF_SCALARS = re.compile(r"__(contains|eq|ge|getitem|gt|le|len|lt|ne|repr|str)__")
 _METACLASSES = (type, ABCMeta, EnumType)
 _COLLECTING = (dict, tuple, SimpleNamespace)
+_TRANSPARENT = frozenset(map(id, library.TRANSPARENT))
 _OF_NAMED_TUPLES = tuple(f"namedtuple.<locals>.{it}" for it in ("_asdict", "_make", "_replace"))
 
 
@@ -188,7 +189,7 @@ def _of_library(function: Any) -> Any:
     model = library.models().get(function) if is_hashable else None
     if model is not None:
         return partial(_modelled, function, model)
-    if not callable(function) or any(function is each for each in library.TRANSPARENT):
+    if not callable(function) or id(function) in _TRANSPARENT:
         return function
     if type(function) is GenericAlias and function.__origin__ in library.models():
         return callee(function.__origin__)
@@ -203,12 +204,19 @@ def _of_library(function: Any) -> Any:
     if isinstance(function, MethodDescriptorType | WrapperDescriptorType):
         return partial(_unbound, function)
     if type(function) is MethodType:
-        return partial(callee(function.__func__), function.__self__)
+        return partial(_of_bound(function.__func__), function.__self__)
     return _of_function(function)
 
 
 _of_global = cache(_of_library)
-"""`_of_library` for a class or a built-in function, whose replacement never changes."""
+"""`_of_library` for a class or a library's function, whose replacement never changes."""
+
+
+def _of_bound(function: Any) -> Any:
+    """The replacement of a bound method's function. An adapter may call ``_asdict`` for each entry
+    of the log, so that of a named tuple's method is found only once."""
+    is_known = type(function) is FunctionType and function.__code__.co_qualname in _OF_NAMED_TUPLES
+    return _of_global(function) if is_known else callee(function)
 
 
 def _got(getter: Any, thing: Any) -> Any:

@@ -33,7 +33,7 @@ def identical(first: Any, second: Any) -> bool:
         return _is_unknown(first, second)
     if kinds[0] is kinds[1] and kinds[0] in (str, bytes, float, range):
         is_nan = kinds[0] is float and math.isnan(first)
-        return (is_nan or first == second) and _refuse_identity()
+        return _refuse_identity() if is_nan or first == second else False
     if all(kind in (int, Number) for kind in kinds):
         is_cached = any(type(it) is int and it in _CACHED_INTEGERS for it in (first, second))
         if not is_cached:

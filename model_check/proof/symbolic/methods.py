@@ -97,7 +97,7 @@ def on_container(function: Any, owner: Any, /, *arguments: Any, **keywords: Any)
     if model := _lazy_model(name, owner, given) if not keywords else None:
         return model(owner, *given)
     if name in _TAKING_ITERABLES and isinstance(owner, OrderedDict):  # it would call ``items``
-        given = [iter(each) if isinstance(each, ListStore) else each for each in given]
+        given = [iter(each) if issubclass(type(each), ListStore) else each for each in given]
     is_lookup = name in ("get", "pop", "discard") and isinstance(owner, dict | set)
     if is_lookup and given and not is_known_key(given[0]):
         given[0] = key_among(owner, given[0])

@@ -42,7 +42,7 @@ _ITERATORS = tuple(type(iter(each)) for each in _EMPTY)
 
 @dataclass(slots=True)
 class _Keys:
-    """What one proof has found out about the order of dicts."""
+    """The keys of dicts whose order one proof does not know, and those whose order it has used."""
 
     prover: object = None
     unordered: set[Hashable] = field(default_factory=set)

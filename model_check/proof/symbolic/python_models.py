@@ -173,7 +173,7 @@ def to_dict(pairs: Iterable[Any]) -> Any:
 
 
 def _is_equal(element: Any, wanted: Any) -> Any:
-    """How a container compares. Unlike ``==``, it finds an object that does not equal itself."""
+    """Whether a container finds a value. It also finds one that does not equal itself."""
     if primitives.has_own_equality(element) and element is wanted:
         return True
     return primitives.is_same_object(element, wanted) or element == wanted

@@ -83,6 +83,11 @@ def attributes_of_the_metaclass(a: int, log: Log, votes: set[int]) -> object:
     return found, getattr(votes, "__name__", None), votes.add == votes.add
 
 
+def attributes_that_containers_lack(a: int, indexed: dict[int, Record]) -> object:
+    members = {each for each in (a, 1)}  # noqa: C416
+    return getattr(indexed, "append", None), getattr(members, "append", None)
+
+
 def attributes_of_a_model() -> object:
     return hasattr(logging.LoggerAdapter(logging.root), "logger")
 
