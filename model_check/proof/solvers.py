@@ -166,6 +166,8 @@ class IncrementalZ3:
         z3.set_param("model.compact", False)  # that takes longer than finding the model
         self._context = self._solver.ctx.ref()
         self._parser = z3.ParserContext(self._solver.ctx)
+        self._truths = {z3.BoolVal(bool(it), self._solver.ctx).ast.value: it for it in (0, 1)}
+        """By address, the two truth values, which live as long as their context."""
         self._model: Any = None
         self._parsed: list[Any] = []
         """It keeps the terms alive."""
@@ -212,8 +214,10 @@ class IncrementalZ3:
         found = []
         for term in terms:
             z3.Z3_model_eval(context, model.model, term, True, result)
-            truth = z3.Z3_get_bool_value(context, result[0])
-            found.append(int(truth > 0 if truth else z3.Z3_get_numeral_string(context, result[0])))
+            truth = self._truths.get(result[0].value)
+            found.append(
+                int(z3.Z3_get_numeral_string(context, result[0])) if truth is None else truth
+            )
         return found
 
 

@@ -29,7 +29,7 @@ from model_check.proof.symbolic.coverage import COVERAGE
 from model_check.proof.symbolic.descriptions import Description
 from model_check.proof.symbolic.environment import given
 from model_check.proof.symbolic.example import LONGEST_RANGE, Example, TooLarge
-from model_check.proof.symbolic.execution import Branch, Intermediate, Path, Place, Refused
+from model_check.proof.symbolic.execution import Branch, Intermediate, Path, Refused
 from model_check.proof.symbolic.intermediates import noting, unknown_numbers
 from model_check.proof.symbolic.matching import read
 from model_check.proof.symbolic.solver import Search
@@ -84,8 +84,7 @@ class Replayer:
         for branch, transitions in with_branch.items():
             self._replay_branch(branch, transitions)
         self._vary_numbers(possible)
-        for place in COVERAGE.frontier():
-            self._vary_at(place, possible)
+        self._vary_texts(possible)
 
     def _vary_numbers(self, transitions: Sequence[Transition]) -> None:
         """Give another value to each operand that has had only one, such as ``term // 1000``. An
@@ -101,12 +100,18 @@ class Replayer:
                         self._attempt(transition, example, 0)
                         del only[number]
 
-    def _vary_at(self, place: Place, transitions: Sequence[Transition]) -> None:
-        """Try each word of the code on a statement that no path leaves in some direction. If it is
-        misread only for one text, no single example shows that."""
-        through = [each for each in transitions if place in each.path.places]
-        transition = max(through, key=lambda each: len(each.path.places), default=None)
-        if transition and (example := self._search(transition, TRUE).example):
+    def _vary_texts(self, transitions: Sequence[Transition]) -> None:
+        """Try each word of the code on the statements that no path leaves in some direction. If one
+        is misread only for one text, no single example shows that."""
+        waiting = {*COVERAGE.frontier()}
+        for transition in sorted(transitions, key=lambda each: -len(each.path.places)):
+            places = transition.path.places
+            if not waiting.isdisjoint(places):
+                waiting -= places.keys()
+                self._try_each_word(transition)
+
+    def _try_each_word(self, transition: Transition) -> None:
+        if example := self._search(transition, TRUE).example:
             words = words_of(constants_at(transition.path.places))
             for attempt in range(1, len(words) + 1):
                 self._attempt(transition, example, attempt)
