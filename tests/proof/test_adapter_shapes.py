@@ -18,9 +18,9 @@ from model_check.proof.symbolic.descriptions import (
     part_at,
     with_codes,
 )
-from model_check.proof.symbolic.execution import Refused
 from model_check.proof.symbolic.formulas import unknown
 from model_check.proof.symbolic.heap import described
+from model_check.proof.symbolic.paths import Refused
 from model_check.proof.symbolic.scalars import Choice
 
 pytestmark = pytest.mark.expensive

@@ -26,9 +26,10 @@ from model_check.proof.symbolic.descriptions import (
     OneOf,
     with_terms,
 )
-from model_check.proof.symbolic.execution import RUN, Branch, Intermediate, Path
+from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.formulas import Replacer, unknown, unknowns_in
 from model_check.proof.symbolic.heap import built, built_as_input, copy_described
+from model_check.proof.symbolic.paths import Branch, Intermediate, Path
 
 COMMAND = OneOf(unknown("command")(), (), may_be_text=True)
 INDEX = Integer(unknown("index")())

@@ -10,7 +10,7 @@ from model_check.proof.adapter.invariants import ROUNDS
 from model_check.proof.adapter.shapes import Shape
 from model_check.proof.adapter.words import in_words
 from model_check.proof.interpreter.terms import SymFunction
-from model_check.proof.symbolic.execution import RUN, Refused
+from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.formulas import at
 from model_check.proof.symbolic.growth import (
     REMEDY,
@@ -22,6 +22,7 @@ from model_check.proof.symbolic.growth import (
     is_scaled_up,
     scaled_in_turn,
 )
+from model_check.proof.symbolic.paths import Refused
 
 
 def refuse_doubling(induction: Induction) -> None:

@@ -15,9 +15,10 @@ from model_check.proof.adapter.result import CodeLine, FailedGoal, Refusal, Thre
 from model_check.proof.adapter.words import in_words
 from model_check.proof.interpreter.terms import FALSE, Sym
 from model_check.proof.symbolic.example import TooLarge
-from model_check.proof.symbolic.execution import RUN, Place, Refused, note_traceback
+from model_check.proof.symbolic.execution import RUN, note_traceback
 from model_check.proof.symbolic.formulas import unknowns_in
 from model_check.proof.symbolic.instances import has_quantifier
+from model_check.proof.symbolic.paths import Place, Refused
 
 ENOUGH_FAILURES = 24
 """After so many, the other paths are not checked. A failure costs the solver more than a proof."""

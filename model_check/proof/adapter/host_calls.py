@@ -13,9 +13,10 @@ from typing import Any
 from model_check.proof.adapter.plain_data import require_json
 from model_check.proof.interpreter.terms import TRUE
 from model_check.proof.symbolic.branches import Snapshot, reading_only, with_merged_paths
-from model_check.proof.symbolic.execution import RUN, Path, Refused, note_traceback
+from model_check.proof.symbolic.execution import RUN, note_traceback
 from model_check.proof.symbolic.heap import copy_described, described
 from model_check.proof.symbolic.lists import sequence
+from model_check.proof.symbolic.paths import Path, Refused
 
 _AT_THE_START = (
     *("state", "fingerprint", "sample_election_timeouts", "custom_events", "sole_voter_waits"),

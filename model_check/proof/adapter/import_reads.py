@@ -28,9 +28,10 @@ from types import (
 from typing import Any
 
 from model_check.proof.symbolic.environment import Source
-from model_check.proof.symbolic.execution import RUN, Place
+from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.hooks import loaded
 from model_check.proof.symbolic.import_orders import LISTENERS
+from model_check.proof.symbolic.paths import Place
 from raft_ref.entry.definitions import is_library
 
 _DRAWS = ("Random.random", "Random.getrandbits", "urandom", "getrandom")

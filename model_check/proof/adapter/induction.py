@@ -37,7 +37,7 @@ from model_check.proof.adapter.views import (
     with_view_terms,
 )
 from model_check.proof.interpreter.terms import TRUE, Sym, conjunction
-from model_check.proof.symbolic.execution import Path, Refused
+from model_check.proof.symbolic.paths import Path, Refused
 from model_check.proof.symbolic.prover import Prover
 from model_check.proof.symbolic.solver import Solver
 

@@ -27,8 +27,9 @@ from model_check.proof.adapter.serving import (
     refusals_of_library,
 )
 from model_check.proof.symbolic import hooks
-from model_check.proof.symbolic.execution import RUN, Refused
+from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.importing import rewrite_imports, rewritten_code
+from model_check.proof.symbolic.paths import Refused
 from raft_ref.support.text import listed
 
 COVERED_EVENTS = (

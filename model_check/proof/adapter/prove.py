@@ -25,7 +25,8 @@ from model_check.proof.adapter.result import FailedGoal, Refusal, SizeProof
 from model_check.proof.adapter.survey import Obstructed, surveyed
 from model_check.proof.adapter.views import KIND_NUMBERS, ROLE_NAMES
 from model_check.proof.adapter.words import in_words
-from model_check.proof.symbolic.execution import RUN, Path, Refused
+from model_check.proof.symbolic.execution import RUN
+from model_check.proof.symbolic.paths import Path, Refused
 from model_check.proof.symbolic.prover import Prover
 from model_check.proof.symbolic.shared_state import SharedState
 

@@ -26,9 +26,10 @@ from model_check.proof.symbolic.descriptions import (
     code_of_text,
 )
 from model_check.proof.symbolic.example import Example, Table
-from model_check.proof.symbolic.execution import Intermediate, Place, Refused, note_traceback
+from model_check.proof.symbolic.execution import note_traceback
 from model_check.proof.symbolic.intermediates import place_of, unexplained
 from model_check.proof.symbolic.matching import matches
+from model_check.proof.symbolic.paths import Intermediate, Place, Refused
 from model_check.proof.symbolic.solver import Solver
 
 _REMEDY = (

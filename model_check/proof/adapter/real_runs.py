@@ -23,8 +23,9 @@ from model_check.proof.symbolic.coverage import COVERAGE
 from model_check.proof.symbolic.descriptions import Compound, Description
 from model_check.proof.symbolic.environment import OwnRandom, given
 from model_check.proof.symbolic.example import Table
-from model_check.proof.symbolic.execution import Refused, note_traceback
+from model_check.proof.symbolic.execution import note_traceback
 from model_check.proof.symbolic.matching import Mismatch, read
+from model_check.proof.symbolic.paths import Refused
 from model_check.proof.symbolic.variation import SeenValues
 
 SHORT_STEPS = 240

@@ -29,9 +29,9 @@ from model_check.proof.symbolic.coverage import COVERAGE
 from model_check.proof.symbolic.descriptions import Description
 from model_check.proof.symbolic.environment import given
 from model_check.proof.symbolic.example import LONGEST_RANGE, Example, TooLarge
-from model_check.proof.symbolic.execution import Branch, Intermediate, Path, Refused
 from model_check.proof.symbolic.intermediates import noting, unknown_numbers
 from model_check.proof.symbolic.matching import read
+from model_check.proof.symbolic.paths import Branch, Intermediate, Path, Refused
 from model_check.proof.symbolic.solver import Search
 from model_check.proof.symbolic.variation import SeenValues, Variation, constants_at, words_of
 

@@ -16,8 +16,9 @@ from model_check.proof.adapter.random_events import Call, RandomEvents
 from model_check.proof.adapter.steps import SentMessage, StepResult, started, take_step
 from model_check.proof.interpreter.terms import TRUE
 from model_check.proof.symbolic.descriptions import Description
-from model_check.proof.symbolic.execution import RUN, Place, Refused
+from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.heap import built
+from model_check.proof.symbolic.paths import Place, Refused
 
 RUNS = 4
 STEPS_OF_A_SERVER = 90

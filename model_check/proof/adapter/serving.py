@@ -14,7 +14,7 @@ from importlib import import_module
 from pathlib import Path
 from typing import Any
 
-from model_check.proof.symbolic.execution import Refused
+from model_check.proof.symbolic.paths import Refused
 from raft_ref import adapter
 
 _MODELLED = str.split(

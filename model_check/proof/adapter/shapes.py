@@ -52,9 +52,9 @@ from model_check.proof.symbolic.descriptions import (
     with_terms,
     within_description,
 )
-from model_check.proof.symbolic.execution import Refused
 from model_check.proof.symbolic.formulas import POSITION, unknown
 from model_check.proof.symbolic.merging import concatenated
+from model_check.proof.symbolic.paths import Refused
 
 
 class Leaf(NamedTuple):

@@ -32,7 +32,8 @@ from model_check.proof.adapter.sampling import (
 )
 from model_check.proof.adapter.steps import outputs_of
 from model_check.proof.symbolic.calls import RefusedCall, callee
-from model_check.proof.symbolic.execution import RUN, Interruption, Path, Place, Refused
+from model_check.proof.symbolic.execution import RUN
+from model_check.proof.symbolic.paths import Interruption, Path, Place, Refused
 
 MOST_RESTARTS = 5
 """The pairs of states from which a restart is compared."""

@@ -22,9 +22,10 @@ from model_check.proof.symbolic.descriptions import (
     with_codes,
     within_description,
 )
-from model_check.proof.symbolic.execution import RUN, Place
+from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.heap import as_rows, copy_described, items_of
 from model_check.proof.symbolic.lists import SymbolicList
+from model_check.proof.symbolic.paths import Place
 from model_check.proof.symbolic.scalars import decided
 from raft_ref.tracing import kind_name
 from spec.proof import vocabulary

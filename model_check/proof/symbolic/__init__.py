@@ -4,15 +4,17 @@ Python itself runs the code, so classes, mutation, aliases and exceptions mean w
 Numbers, flags and lists that depend on unknowns are *stand-ins*. Code that might see a stand-in
 without being followed is refused.
 
-- `importing` has each module rewritten, by `rewriting`, `expressions`, `comprehensions` and
-  `variables`. The new code calls `hooks`, among them those for `patterns` and `handlers`.
-- `execution` explores the paths. `prover` decides which are possible, and `solver` finds examples.
-  Both use the `instances` of quantifiers over the terms of `formulas`.
+- `importing` has each module rewritten, by `rewriting`, `statements`, `expressions`,
+  `comprehensions` and `variables`. The new code calls `hooks`, among them those for `patterns` and
+  `handlers`.
+- `execution` explores the `paths`. `prover` decides which are possible, and `solver` finds
+  examples. Both use the `instances` of quantifiers over the terms of `formulas`.
 - `errors` refuses each exception that Python itself would not raise.
 - `import_orders` notices a use of a set's order at import.
 - `shared_state` notices a change of a global that rewritten code has missed.
 - `stand_ins` has the base of all stand-ins, and that of data whose content is not followed. The
-  others are in `scalars` with its `arithmetic`, `lists`, `subsets`, `encodings` and `iteration`.
+  others are in `scalars` with its `arithmetic`, `lists`, `subsets`, `ranges`, `encodings` and
+  `iteration`.
 - Data that is not followed has one of the `domains`. Its operations are in `unknown_arithmetic`,
   `unknown_comparisons`, `unknown_methods`, `unknown_containers`, `unknown_times` and
   `unknown_calls`, on top of `operands`, `lengths` and `formats`. `showing` runs the user's

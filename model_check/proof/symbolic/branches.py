@@ -26,14 +26,7 @@ from model_check.proof.symbolic.descriptions import (
     with_terms,
 )
 from model_check.proof.symbolic.errors import accepted
-from model_check.proof.symbolic.execution import (
-    RUN,
-    Branch,
-    Interruption,
-    Path,
-    Place,
-    note_traceback,
-)
+from model_check.proof.symbolic.execution import RUN, note_traceback
 from model_check.proof.symbolic.heap import Builder, Describer
 from model_check.proof.symbolic.merging import merged
 from model_check.proof.symbolic.objects import (
@@ -45,6 +38,7 @@ from model_check.proof.symbolic.objects import (
     once_per_class,
     parts_of_error,
 )
+from model_check.proof.symbolic.paths import Branch, Interruption, Path, Place
 from model_check.proof.symbolic.stand_ins import ListStore, StandIn, Store, SubsetStore
 
 _RESULT = (-1,)

@@ -26,14 +26,7 @@ from model_check.proof.symbolic.encodings import REPR
 from model_check.proof.symbolic.errors import deliberate, real_call, require_genuine
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.heap import is_constant
-from model_check.proof.symbolic.iteration import (
-    Generated,
-    SymbolicRange,
-    as_generated,
-    opened,
-    range_of,
-    require_restorable,
-)
+from model_check.proof.symbolic.iteration import Generated, as_generated, opened, require_restorable
 from model_check.proof.symbolic.keys import MISSING
 from model_check.proof.symbolic.lists import SymbolicList, none_decided, sequence
 from model_check.proof.symbolic.objects import Model, contents, indexed_dict, is_value_kind
@@ -45,6 +38,7 @@ from model_check.proof.symbolic.operations import (
     is_stand_in,
 )
 from model_check.proof.symbolic.orders import require_order
+from model_check.proof.symbolic.ranges import SymbolicRange, range_of
 from model_check.proof.symbolic.scalars import Choice, decided, machine_integer, number, term_from
 from model_check.proof.symbolic.stand_ins import Store, Unknown
 from model_check.proof.symbolic.subsets import SymbolicSubset, real, undecided

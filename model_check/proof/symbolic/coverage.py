@@ -17,7 +17,8 @@ from functools import cache
 from types import CodeType
 from typing import Any, NamedTuple
 
-from model_check.proof.symbolic.execution import RUN, Place
+from model_check.proof.symbolic.execution import RUN
+from model_check.proof.symbolic.paths import Place
 
 _FUNCTIONS = (ast.FunctionDef, ast.Lambda)
 

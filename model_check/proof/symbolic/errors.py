@@ -21,7 +21,8 @@ from traceback import walk_tb
 from types import BuiltinFunctionType, CodeType, FunctionType
 from typing import Any
 
-from model_check.proof.symbolic.execution import RUN, Interruption
+from model_check.proof.symbolic.execution import RUN
+from model_check.proof.symbolic.paths import Interruption
 
 _PACKAGE = __name__.rpartition(".")[0]
 _PROVER_FOLDER = os.path.dirname(os.path.dirname(__file__)) + os.sep

@@ -10,10 +10,11 @@ from typing import Any
 
 from model_check.proof.symbolic.calls import callee
 from model_check.proof.symbolic.errors import accepted, real_call
-from model_check.proof.symbolic.execution import RUN, Interruption
+from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.iteration import require_restorable
 from model_check.proof.symbolic.objects import is_transparent
 from model_check.proof.symbolic.operations import is_stand_in
+from model_check.proof.symbolic.paths import Interruption
 from model_check.proof.symbolic.primitives import is_caught, refuse_waiting
 from model_check.proof.symbolic.scalars import decided
 

@@ -19,7 +19,7 @@ from model_check.proof.symbolic.calls import (
 from model_check.proof.symbolic.class_patterns import require_plain_patterns
 from model_check.proof.symbolic.classes import defined, is_rewritten, prepare_class
 from model_check.proof.symbolic.descriptions import ATOMS
-from model_check.proof.symbolic.execution import MOST_STATEMENTS, RUN, Place
+from model_check.proof.symbolic.execution import MOST_STATEMENTS, RUN
 from model_check.proof.symbolic.handlers import (
     Handling,
     caught,
@@ -55,6 +55,7 @@ from model_check.proof.symbolic.operations import (
     writable,
 )
 from model_check.proof.symbolic.orders import require_order
+from model_check.proof.symbolic.paths import Place
 from model_check.proof.symbolic.patterns import (
     Counted,
     Followed,

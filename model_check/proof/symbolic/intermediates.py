@@ -17,9 +17,10 @@ from typing import Any
 from model_check.proof.interpreter.terms import Sym
 from model_check.proof.symbolic.descriptions import OneOf
 from model_check.proof.symbolic.example import Example, TooLarge
-from model_check.proof.symbolic.execution import RUN, Intermediate, Place, has_only_inputs
+from model_check.proof.symbolic.execution import RUN, has_only_inputs
 from model_check.proof.symbolic.lists import SymbolicList
 from model_check.proof.symbolic.matching import matches
+from model_check.proof.symbolic.paths import Intermediate, Place
 from model_check.proof.symbolic.scalars import Choice, Number
 
 _SCALARS = frozenset({type(None), bool, int, str, bytes})

@@ -38,7 +38,7 @@ from model_check.proof.symbolic.descriptions import (
     Rows,
     with_terms,
 )
-from model_check.proof.symbolic.execution import RUN, Branch
+from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.formulas import POSITION, Replacer, always, at, unknowns_in, within
 from model_check.proof.symbolic.growth import REMEDY, WITHOUT_FACTOR, Update, doubling, is_scaled_up
 from model_check.proof.symbolic.loop_heads import (
@@ -52,6 +52,7 @@ from model_check.proof.symbolic.loop_heads import (
     term_like,
 )
 from model_check.proof.symbolic.merging import merged_rows
+from model_check.proof.symbolic.paths import Branch
 
 STRICT_PHASES = 2
 MOST_PHASES = 4

@@ -20,13 +20,7 @@ from model_check.proof.symbolic.encodings import Encoded
 from model_check.proof.symbolic.errors import deliberate, has_real_attribute, real_call
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.heap import is_constant
-from model_check.proof.symbolic.iteration import (
-    Generated,
-    SymbolicRange,
-    as_generated,
-    as_symbolic,
-    require_restorable,
-)
+from model_check.proof.symbolic.iteration import Generated, as_generated, require_restorable
 from model_check.proof.symbolic.keys import (
     MISSING,
     is_known_key,
@@ -37,6 +31,7 @@ from model_check.proof.symbolic.keys import (
 from model_check.proof.symbolic.lists import SymbolicList, plain_slice
 from model_check.proof.symbolic.objects import CONSTRUCTORS, Model, is_transparent, is_value_kind
 from model_check.proof.symbolic.orders import container_of, require_order
+from model_check.proof.symbolic.ranges import SymbolicRange, as_symbolic
 from model_check.proof.symbolic.scalars import Choice, Number, decided, machine_integer, number
 from model_check.proof.symbolic.stand_ins import StandIn, Store, Unknown
 from model_check.proof.symbolic.subsets import SymbolicSubset, real, undecided

@@ -9,15 +9,11 @@ from typing import Any
 from model_check.proof.symbolic.errors import deliberate
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.identities import identical
-from model_check.proof.symbolic.iteration import (
-    Generated,
-    SymbolicRange,
-    as_generated,
-    require_restorable,
-)
+from model_check.proof.symbolic.iteration import Generated, as_generated, require_restorable
 from model_check.proof.symbolic.lists import SymbolicList, sequence
 from model_check.proof.symbolic.operations import spliced
 from model_check.proof.symbolic.orders import require_order
+from model_check.proof.symbolic.ranges import SymbolicRange
 from model_check.proof.symbolic.scalars import Choice, number
 from model_check.proof.symbolic.stand_ins import Unknown, define
 from model_check.proof.symbolic.subsets import SymbolicSubset

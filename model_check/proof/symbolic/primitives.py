@@ -16,14 +16,16 @@ from model_check.proof.symbolic.classes import is_rewritten
 from model_check.proof.symbolic.descriptions import AnyOrder
 from model_check.proof.symbolic.encodings import convert_text
 from model_check.proof.symbolic.errors import real_call
-from model_check.proof.symbolic.execution import RUN, Interruption, note_traceback
-from model_check.proof.symbolic.iteration import Body, Generated, SymbolicRange, opened, range_of
+from model_check.proof.symbolic.execution import RUN, note_traceback
+from model_check.proof.symbolic.iteration import Body, Generated, opened
 from model_check.proof.symbolic.keys import require_plain_elements, require_plain_keys
 from model_check.proof.symbolic.lists import SymbolicList
 from model_check.proof.symbolic.objects import is_value_kind
 from model_check.proof.symbolic.operations import is_imitation, is_stand_in, item
 from model_check.proof.symbolic.orders import refuse_order
 from model_check.proof.symbolic.own_operators import require_plain_operators
+from model_check.proof.symbolic.paths import Interruption
+from model_check.proof.symbolic.ranges import SymbolicRange, range_of
 from model_check.proof.symbolic.scalars import (
     Choice,
     Number,

@@ -12,8 +12,9 @@ from types import FunctionType, MappingProxyType, ModuleType
 from typing import Any
 
 from model_check.proof.symbolic.descriptions import ATOMS
-from model_check.proof.symbolic.execution import RUN, Refused
+from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.objects import contents
+from model_check.proof.symbolic.paths import Refused
 
 type _Parts = dict[Hashable, object]
 

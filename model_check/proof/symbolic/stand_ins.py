@@ -18,9 +18,10 @@ from model_check.proof.symbolic.descriptions import (
     within_description,
 )
 from model_check.proof.symbolic.domains import CONTAINERS, LARGEST_COUNT, Domain, domain_of_kind
-from model_check.proof.symbolic.execution import RUN, Refused
+from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.opaques import domain_of, opaque
 from model_check.proof.symbolic.own_operators import guard
+from model_check.proof.symbolic.paths import Refused
 
 MUTATING_METHODS = frozenset(
     """add append appendleft clear difference_update discard extend extendleft insert

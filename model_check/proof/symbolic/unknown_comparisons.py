@@ -9,7 +9,7 @@ from typing import Any
 
 from model_check.proof.symbolic.domains import NUMBERS, TEXTS, AnyObject, Domain
 from model_check.proof.symbolic.errors import real_call
-from model_check.proof.symbolic.execution import RUN, Abandoned
+from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.heap import copy_described
 from model_check.proof.symbolic.lengths import equals_text
 from model_check.proof.symbolic.opaques import domain_of
@@ -26,6 +26,7 @@ from model_check.proof.symbolic.operands import (
     with_term,
 )
 from model_check.proof.symbolic.own_operators import ORDERINGS
+from model_check.proof.symbolic.paths import Abandoned
 from model_check.proof.symbolic.scalars import Number
 from model_check.proof.symbolic.stand_ins import Unknown, define, remembered
 

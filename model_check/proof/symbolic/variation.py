@@ -20,8 +20,9 @@ from model_check.proof.symbolic.descriptions import Address, Opaque, text_of_cod
 from model_check.proof.symbolic.domains import CONTAINERS
 from model_check.proof.symbolic.environment import OwnRandom, draws_in
 from model_check.proof.symbolic.example import LONGEST_RANGE, Example
-from model_check.proof.symbolic.execution import RUN, Place
+from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.opaques import has_classes
+from model_check.proof.symbolic.paths import Place
 
 _FACTORS = (0.001, 0.5, 0.99, 1, 1.01, 2, 1_000)
 _SEPARATORS = ("", "", " ", " ", "=", ":")

@@ -25,9 +25,10 @@ from model_check.proof.symbolic.concrete import ConcreteValues
 from model_check.proof.symbolic.descriptions import Compound, Description, Opaque
 from model_check.proof.symbolic.domains import COLLECTIONS, domain_of_constant
 from model_check.proof.symbolic.example import Example
-from model_check.proof.symbolic.execution import RUN, Path, Refused, has_only_inputs
+from model_check.proof.symbolic.execution import RUN, has_only_inputs
 from model_check.proof.symbolic.heap import built, copy_described, described
 from model_check.proof.symbolic.intermediates import noting, place_of, unexplained
+from model_check.proof.symbolic.paths import Path, Refused
 from model_check.proof.symbolic.prover import Prover
 from model_check.proof.symbolic.solver import Solver
 from tests.proof.symbolic.inputs import INPUTS, Input, bindings

@@ -14,9 +14,10 @@ from model_check.proof.symbolic import library, methods
 from model_check.proof.symbolic.calls import callee
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.importing import rewrite_imports
-from model_check.proof.symbolic.iteration import Generated, SymbolicRange
+from model_check.proof.symbolic.iteration import Generated
 from model_check.proof.symbolic.lists import SymbolicList
 from model_check.proof.symbolic.operations import is_stand_in
+from model_check.proof.symbolic.ranges import SymbolicRange
 from model_check.proof.symbolic.subsets import SymbolicSubset
 from model_check.proof.symbolic.unknown_containers import UnknownContainer, View
 from model_check.proof.symbolic.unordered_lists import UnorderedList

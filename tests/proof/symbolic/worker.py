@@ -8,7 +8,8 @@ import importlib
 from collections.abc import Callable
 
 from model_check.proof.symbolic.descriptions import with_terms
-from model_check.proof.symbolic.execution import RUN, Place, Refused
+from model_check.proof.symbolic.execution import RUN
+from model_check.proof.symbolic.paths import Place, Refused
 from model_check.proof.symbolic.shared_state import SharedState
 from tests.proof.symbolic import differential, exercised, programs, properties
 
