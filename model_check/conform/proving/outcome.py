@@ -97,7 +97,7 @@ class ProofOutcome:
 
     @property
     def inputs(self) -> list[str]:
-        """The settings, environment variables and files for whose present values it is proved."""
+        """The settings and environment variables for whose present values it is proved."""
         return [*dict.fromkeys(text for proof in self.proofs for text in proof.inputs)]
 
     @property
