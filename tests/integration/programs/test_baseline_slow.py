@@ -25,6 +25,8 @@ def test_a_second_file_without_a_sync_is_new(tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(tmp_path)
     assert run(["adapter", "new", "--program"]) == 0
     example, baseline = Path("raft-check/example.py"), Path("baseline.toml")
+    adapter = example.with_name("adapter.py")  # the baseline is of one that decodes nothing
+    adapter.write_text(adapter.read_text().replace("def decode_messages(", "def _unused("))
     unsynced = example.read_text().replace("os.fsync(journal.fileno())", "")
     example.write_text(unsynced)
     baseline.write_text(OF_0_8_0)

@@ -1,6 +1,7 @@
 """The project of ``adapter new --program``, under the supervisor."""
 
 import platform
+import re
 import shutil
 from dataclasses import replace
 from pathlib import Path
@@ -42,7 +43,7 @@ def edit(name, old, new):
 def test_the_example_passes_the_adapter_test(capsys):
     assert run(["adapter", "test"]) == 0
     answer = " ".join(capsys.readouterr().out.split())
-    assert "states (ElectionSafety); messages" in answer
+    assert re.search(r"checks clients .*\bmessages controls ", answer), answer
     assert "Applied" not in answer
 
 
@@ -53,6 +54,7 @@ def test_the_example_passes_the_adapter_test(capsys):
 )
 def test_without_its_sync_the_example_loses_an_acknowledged_write(tmp_path, sync, scene):
     edit("example.py", "os.fsync(journal.fileno())", sync)
+    edit("adapter.py", "def decode_messages(", "def _unused(")  # or a rule on messages comes first
     build_project(project := find_project(tmp_path), print)
     harness = Harness(project.command, is_world=True, is_program=True)
     (work := tmp_path / "runs").mkdir()

@@ -12,7 +12,7 @@ pytestmark = [pytest.mark.slow("programs"), needs_supervisor]
 
 
 def test_a_crash_after_a_new_file_stays_with_the_warning_about_it(tmp_path, monkeypatch, capsys):
-    example_harness(tmp_path, "drops-segments")
+    example_harness(tmp_path, "drops-segments", "undecoded")
     monkeypatch.chdir(tmp_path)
     assert run(["conform", "--stop-at-first", "--workers=1"]) == 1
     answer = flat(capsys.readouterr().out)
