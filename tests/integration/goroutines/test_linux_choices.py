@@ -25,7 +25,7 @@ EDITS = [
     TextEdit("example.go", "rpc.NewClient(conn)", "rpc.NewClient(&framed{Conn: conn})"),
     TextEdit(
         "adapter.go",
-        "	// Optional: report each",
+        "	// Report each",
         '	takeSteps(s.ID, s.Addresses(s.Members)[2], s.Options["steps"])\n	//',
     ),
 ]
