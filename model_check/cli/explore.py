@@ -302,6 +302,8 @@ def _of_wire(path: Path, subject: _Subject, arguments: list[str]) -> tuple[Explo
         wire, verdict = read_and_check_wire(path, corrections_in(subject.fields))
     if wire is None:
         raise click.ClickException(verdict.reasons[0])
+    if not wire.servers:
+        raise click.ClickException(f"{path} has no line of a server, so there is nothing to show")
     run = wire_run(wire, wire_report([verdict], subject.allow_untested))
     pages = ExplorerPages(given={"wire": run}, arguments=arguments)
     pages.inputs.add(filter(None, (path, subject.fields)))

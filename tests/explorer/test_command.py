@@ -166,6 +166,12 @@ def test_bad_input(
     assert message in capsys.readouterr().err
 
 
+def test_a_wire_without_servers(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    (tmp_path / "wire").write_text('{"e": "gap"}\n')
+    assert run(["explore", "--no-browser", f"--wire={tmp_path}/wire"]) == 2
+    assert "nothing to show" in capsys.readouterr().err
+
+
 def test_a_port_that_is_taken() -> None:
     with socket.create_server(("127.0.0.1", 0)) as taken:
         assert run(["explore", "--no-browser", f"--port={taken.getsockname()[1]}"]) == 2
