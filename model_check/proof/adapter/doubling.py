@@ -21,6 +21,7 @@ from model_check.proof.symbolic.growth import (
     is_huge,
     is_scaled_up,
     scaled_in_turn,
+    summed_in_turn,
 )
 from model_check.proof.symbolic.paths import Refused
 
@@ -54,6 +55,9 @@ def _refuse_chain(updates: Collection[Update]) -> None:
     if scaled := scaled_in_turn(updates, is_for_lengths=SMALL_LENGTHS in RUN.assumptions):
         what = f"`{scaled.name}`, which is scaled by several factors in turn"
         raise Refused(what, WITHOUT_FACTOR, None)
+    if summed := summed_in_turn(updates):
+        what = f"`{summed.name}`, which is a running sum of other such sums"
+        raise Refused(what, "Store only counts and their totals.", None)
 
 
 def _first_values(induction: Induction) -> Iterator[Update]:

@@ -6,14 +6,15 @@ them is computed, again and again, from more than once its own value.
 """
 
 import sys
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Iterator, Mapping
 from fractions import Fraction
 from functools import cache
+from itertools import permutations
 from typing import NamedTuple
 
 from model_check.proof.interpreter.binders import subterms
-from model_check.proof.interpreter.terms import Sym, SymFunction, conjunction, linear
+from model_check.proof.interpreter.terms import Sym, SymFunction, conjunction, linear, term_of
 from model_check.proof.symbolic.formulas import unknown
 
 REMEDY = "Give it a limit, as in `min(2 * delay, 1000)`."
@@ -24,6 +25,7 @@ SMALL_LENGTHS = "No number that a length or a position is computed from reaches 
 _COUNT = 2**64
 _LENGTH = 2**53
 _LARGEST_STEP = 2**32
+_HIGHEST_DEGREE = 2
 _LARGEST = unknown("the largest number so far")()
 
 type Weights = Mapping[SymFunction | None, Fraction]
@@ -110,6 +112,35 @@ def scaled_in_turn(updates: Collection[Update], *, is_for_lengths: bool) -> SymF
     limit = sys.maxsize // _LENGTH if is_for_lengths else _LARGEST_STEP
     large = (name for name, factor in factors.items() if factor > limit)
     return min(large, key=lambda each: each.name, default=None)
+
+
+def summed_in_turn(updates: Collection[Update]) -> SymFunction | None:
+    """An integer that may grow faster than the square of the number of updates, if there is one. A
+    running sum of a count grows as that square, and a running sum of such a sum as the cube."""
+    sources = _sources(updates)
+    links: set[tuple[SymFunction, SymFunction | None, bool]] = set()
+    for name, term in updates:
+        cyclic = frozenset(it for it in weights(term) if it and _leads_to(name, it, sources))
+        added = _added_to(term, cyclic) - cyclic
+        links.update((name, source, source in added) for source in weights(term))
+    degrees = Counter[SymFunction | None]()
+    while grown := [(it, new) for it, old, by in links if (new := degrees[old] + by) > degrees[it]]:
+        for name, degree in grown:
+            degrees[name] = max(degrees[name], degree)
+    fast = (name for name, degree in degrees.items() if name and degree > _HIGHEST_DEGREE)
+    return min(fast, key=lambda each: each.name, default=None)
+
+
+@cache
+def _added_to(term: Sym, names: frozenset[SymFunction]) -> set[SymFunction | None]:
+    """The unknowns that a term adds to one of these; None stands for a constant."""
+    parts = term.args[term.op == "ite" :] if term.op in ("ite", "div", "sum") else ()
+    found = {name for part in parts for name in _added_to(part, names)}
+    if term.op == "sum":
+        for part, other in permutations((*parts, term_of(term.data[0])), 2):
+            if not names.isdisjoint(weights(part)):
+                found.update(name for name, weight in weights(other).items() if weight)
+    return found
 
 
 def _sources(updates: Collection[Update]) -> Mapping[SymFunction, set[SymFunction]]:

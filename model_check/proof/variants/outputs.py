@@ -11,7 +11,7 @@ from functools import cached_property
 from types import MemberDescriptorType, NoneType
 from typing import Any
 
-from raft_ref import Appended, Apply, NodeState, Restore, Transition
+from raft_ref import Appended, Apply, NodeState, NotLeader, Restore, Transition
 
 type FieldNames = Mapping[type, tuple[str, ...]]
 
@@ -78,9 +78,13 @@ def require_true_answers(before: NodeState, command: str, transition: Transition
     """Check a step from the state ``before``, for a client's ``command``.
 
     Raises:
-        UnprovableOutput: if an `Appended` does not name a new entry with that command.
+        UnprovableOutput: if an `Appended` does not name a new entry with that command, or if a
+            step with `NotLeader` makes the log longer.
     """
     log = transition.state.persistent.log
+    is_refused = any(isinstance(it, NotLeader) for it in transition.outputs)
+    if is_refused and log.last_index > before.log.last_index:
+        raise UnprovableOutput("a step that answers NotLeader appends an entry")
     for each in [it for it in transition.outputs if isinstance(it, Appended)]:
         entry = log.entry_at(each.index) if each.index > before.log.last_index else None
         if entry is None or entry.term != each.term or entry.payload != command:

@@ -2,12 +2,14 @@
 
 import pytest
 
+from model_check.proof.interpreter.terms import maximum
 from model_check.proof.symbolic.formulas import unknown
 from model_check.proof.symbolic.growth import (
     Update,
     fits_machine_word,
     is_scaled_up,
     scaled_in_turn,
+    summed_in_turn,
 )
 
 COUNT = unknown("count")()
@@ -34,3 +36,11 @@ def test_small_factors_in_a_chain_are_multiplied():
     assert scaled_in_turn([first, cycle], is_for_lengths=True) is None
     assert scaled_in_turn([first, second], is_for_lengths=True) is micros
     assert scaled_in_turn([first, second], is_for_lengths=False) is None
+
+
+def test_a_running_sum_of_a_running_sum_of_a_count_is_found():
+    total, area = unknown("total"), unknown("area")
+    sums = [Update(COUNT.data, COUNT + 1), Update(total, total() + COUNT)]
+    assert summed_in_turn(sums) is None
+    assert summed_in_turn([*sums, Update(area, maximum(area(), total() + COUNT))]) is None
+    assert summed_in_turn([*sums, Update(area, maximum(area() + total(), COUNT))]) is area

@@ -24,6 +24,7 @@ from raft_ref import (
     Log,
     Members,
     NodeState,
+    NotLeader,
     Receive,
     Restore,
     Send,
@@ -182,6 +183,15 @@ def test_appended_must_name_the_new_entry(serving, monkeypatch, answer):
     serving(lambda *_: Transition(after, (Appended(2, 1),))).propose("a")
     with pytest.raises(Exception, match="Appended does not name"):
         serving(lambda *_: Transition(after, (answer,))).propose("a")
+
+
+def test_a_refused_command_must_not_be_appended(serving, monkeypatch):
+    before = holding(Entry(1, "a"))
+    monkeypatch.setattr(server.VariantServer, "initial", before)
+    serving(lambda *_: Transition(before, (NotLeader(None),))).propose("b")
+    after = holding(Entry(1, "a"), Entry(1, "b"))
+    with pytest.raises(Exception, match="answers NotLeader"):
+        serving(lambda *_: Transition(after, (NotLeader(None),))).propose("b")
 
 
 def test_a_renamed_server_has_the_id_0_and_shows_that_of_the_checker(serving):
