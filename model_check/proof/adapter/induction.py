@@ -130,7 +130,7 @@ class Induction:
         return sum(each.version for each in self.abstraction.invariants.values())
 
     def _progress(self) -> tuple[int, ...]:
-        sizes = map(len, (*self.shapes.values(), *self.arrivals.values()))
+        sizes = *map(len, self.shapes.values()), *map(len, self.arrivals.values())
         return self._weakenings(), *sizes
 
     def _take_round(self) -> bool:

@@ -31,9 +31,10 @@ from model_check.proof.adapter.sampling import (
     sampled_runs,
 )
 from model_check.proof.adapter.steps import outputs_of
-from model_check.proof.symbolic.calls import RefusedCall, callee
+from model_check.proof.symbolic.calls import callee
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.paths import Interruption, Path, Place, Refused
+from model_check.proof.symbolic.refused_calls import RefusedCall
 
 MOST_RESTARTS = 5
 """The pairs of states from which a restart is compared."""

@@ -133,7 +133,7 @@ def _own_names(kind: type) -> frozenset[str]:
     """The names of the classes, or of the functions, that may take the place of real ones."""
     modules = [it for name, it in sys.modules.items() if name.startswith(_PACKAGE)]
     values: list[Any] = [it for each in modules for it in vars(each).values()]
-    found = (each for each in values if isinstance(each, kind))
+    found: list[Any] = [each for each in values if isinstance(each, kind)]
     return frozenset(each.__name__ for each in found if each.__module__.startswith(_PACKAGE))
 
 

@@ -121,7 +121,8 @@ class Execution:
         self.effort = 0
 
         def noting() -> object:
-            self.intermediates = found = []
+            found: list[Intermediate] = []
+            self.intermediates = found
             try:
                 return function()
             finally:

@@ -11,7 +11,6 @@ import ast
 from collections import defaultdict, deque
 from collections.abc import Container, Iterable, Iterator, Set
 from contextlib import contextmanager
-from functools import cache
 from typing import Any
 
 from model_check.proof.interpreter.terms import Sym
@@ -20,6 +19,7 @@ from model_check.proof.symbolic.example import Example, TooLarge
 from model_check.proof.symbolic.execution import RUN, has_only_inputs
 from model_check.proof.symbolic.lists import SymbolicList
 from model_check.proof.symbolic.matching import matches
+from model_check.proof.symbolic.operations import is_imitation
 from model_check.proof.symbolic.paths import Intermediate, Place
 from model_check.proof.symbolic.scalars import Choice, Number
 
@@ -94,12 +94,7 @@ def _outline(value: Any) -> tuple[type | None, object]:
         return value.kind, len(value.items) if value.is_known else value.length
     if kind is float:  # NaN does not equal itself
         return float, value.hex()
-    return None if _is_imitation(kind) else object, None
-
-
-@cache
-def _is_imitation(kind: type) -> bool:
-    return str(kind.__module__).startswith(__package__)
+    return None if is_imitation(value) else object, None
 
 
 @contextmanager
