@@ -16,6 +16,7 @@ import re
 import sys
 import traceback
 from collections.abc import Callable, Iterable, Iterator
+from dis import opname
 from functools import cache
 from itertools import islice, takewhile
 from types import CodeType, FrameType
@@ -232,8 +233,24 @@ def is_network_error(error: BaseException | None) -> bool:
             return True
         if type(error).__module__ == "aiohttp.client_exceptions":
             return True
-        error = error.__cause__ or error.__context__
+        error = error.__cause__ or _explaining_context(error)
     return False
+
+
+def _explaining_context(error: BaseException) -> BaseException | None:
+    """The exception during whose handling ``error`` arose, if it may explain that.
+
+    A timer is often written as a wait with a timeout, so its handler may do any work. The timeout
+    explains only an exception that the handler's own frame raises in its place.
+    """
+    context, innermost = error.__context__, error.__traceback__
+    if not (isinstance(context, TimeoutError) and context.__traceback__ and innermost):
+        return context
+    while innermost.tb_next:
+        innermost = innermost.tb_next
+    frame = innermost.tb_frame
+    is_raised = opname[frame.f_code.co_code[innermost.tb_lasti]] == "RAISE_VARARGS"
+    return context if is_raised and frame is context.__traceback__.tb_frame else None
 
 
 def is_mistake(error: BaseException) -> bool:

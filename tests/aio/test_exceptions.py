@@ -73,6 +73,20 @@ class Mine(Calls):
     async def retry(self):
         while True:
             await fail(TimeoutError)
+
+    async def in_timer(self, _):
+        self.node.spawn(self.timer(is_wrapped=False))
+
+    async def wrapped(self, _):
+        self.node.spawn(self.timer(is_wrapped=True))
+
+    async def timer(self, is_wrapped):
+        try:
+            await fail(TimeoutError)
+        except TimeoutError:
+            if is_wrapped:
+                raise ValueError("the peer is down")
+            await fail(ValueError)
 """
 
 
@@ -89,12 +103,16 @@ def take(driver, command):
     return driver.event("election_timeout", 1)
 
 
-@pytest.mark.parametrize("command", ["gathered", "waited", "in_turn", "later", "asserts"])
+@pytest.mark.parametrize(
+    "command", ["gathered", "waited", "in_turn", "later", "asserts", "wrapped"]
+)
 def test_a_handled_exception_is_no_crash(adapter, command):
     assert take(adapter, command)["state"]["role"] == "candidate"
 
 
-@pytest.mark.parametrize("command", ["never_read", "held", "main_loop", "job", "twice", "group"])
+@pytest.mark.parametrize(
+    "command", ["never_read", "held", "main_loop", "job", "twice", "group", "in_timer"]
+)
 def test_an_unhandled_exception_is_a_crash(adapter, command):
     with pytest.raises(AdapterError, match=r"13: .*planted"):
         take(adapter, command)

@@ -21,6 +21,8 @@ const inWorker = `Traceback (most recent call last):
     step()
 `
 
+const timedOut = inWorker + "TimeoutError\n\nDuring handling of the above exception, another exception occurred:\n\n"
+
 var samples = []struct {
 	text, message string
 	isHarmless    bool
@@ -34,7 +36,10 @@ var samples = []struct {
 	{"2026/01/01 00:00:00 http: panic serving 10.0.0.2:4000: index out of range\n", "index out of range", false},
 	{inThread + "KeyError: 3\n", "KeyError: 3", false},
 	{inWorker + "TimeoutError\n\nThe above exception was the direct cause of the following exception:\n\n" + inThread + "PeerError: 2\n", "PeerError: 2", true},
-	{inWorker + "TimeoutError\n\nDuring handling of the above exception, another exception occurred:\n\n" + inThread + "NameError: x\n", "NameError: x", false},
+	{timedOut + inThread + "NameError: x\n", "NameError: x", false},
+	{timedOut + inThread + "ValueError: x\n", "ValueError: x", false},
+	{timedOut + inThread + "  File \"/app/server.py\", line 5, in elect\n    raise Bad()\nBad\n", "Bad", false},
+	{timedOut + inThread + "  File \"/app/server.py\", line 11, in work\n    raise Down()\nDown\n", "Down", true},
 	{"ERROR:asyncio:Task exception was never retrieved\nfuture: <Task finished>\n" + inWorker + "OSError: 5\n", "OSError: 5", false},
 	{"Traceback (most recent call last):\n  File \"/app/server.py\", line 1, in <module>\nOSError: 5\n", "OSError: 5", true},
 }

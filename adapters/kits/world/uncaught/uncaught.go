@@ -109,6 +109,9 @@ func javaCauses(lines []string) (causes []string) {
 func pythonException(lines []string) (report Report, firstFrame string, length int) {
 	// A traceback is open until the line with its exception, and another is due after a line that chains them.
 	isOpen, isDue, isMember := false, true, false
+	// A timer is often written as a wait with a timeout, so its handler may do any work. The timeout explains
+	// only an exception that the handler's own frame raises in its place.
+	handler, innermost, isRaised, isInTimer := "", "", false, false
 	for at, whole := range lines {
 		line := margin().ReplaceAllString(whole, "")
 		isInGroup := strings.HasPrefix(strings.TrimLeft(whole, " "), "|")
@@ -117,14 +120,21 @@ func pythonException(lines []string) (report Report, firstFrame string, length i
 			if isOpen, isDue, isMember = true, false, isInGroup; !isMember && at+1 < len(lines) {
 				firstFrame = margin().ReplaceAllString(lines[at+1], "")
 			}
-		case isOpen && !strings.HasPrefix(line, " "):
+		case isOpen && strings.HasPrefix(line, `  File "`):
+			innermost, isRaised = functionOf(line), false
+		case isOpen && strings.HasPrefix(line, " "):
+			isRaised = isRaised || strings.HasPrefix(line, "    raise ")
+		case isOpen:
 			// The members of a group follow it, and say more than it does.
-			if report.Message != "" {
+			if isInTimer && (!isRaised || innermost != handler) {
+				report.Causes = nil
+			} else if report.Message != "" {
 				report.Causes = append(report.Causes, report.Message)
 			}
-			report.Message, isOpen, length = line, false, at+1
+			report.Message, isOpen, isInTimer, length = line, false, false, at+1
 		case chained().MatchString(line):
-			isDue = true
+			isDue, handler = true, functionOf(firstFrame)
+			isInTimer = strings.HasPrefix(line, "During") && strings.HasPrefix(report.Message, "TimeoutError")
 		case !isOpen && (MayBegin([]byte(line)) || strings.HasPrefix(line, "Exception in thread ")):
 			return report, firstFrame, length
 		}
@@ -133,6 +143,11 @@ func pythonException(lines []string) (report Report, firstFrame string, length i
 		return Report{}, "", len(lines)
 	}
 	return report, firstFrame, length
+}
+
+// functionOf returns the name at the end of a frame's line in a traceback.
+func functionOf(frame string) string {
+	return frame[strings.LastIndex(frame, " ")+1:]
 }
 
 var (
