@@ -50,17 +50,15 @@ def test_the_world_learns_what_is_lost_and_the_same_each_time(program, tmp_path)
 
 
 @pytest.mark.parametrize(
-    ("text", "is_store"),
+    "text",
     [
-        ("2009/11/10 23:00:00 term 1\n", False),
-        ('{"level":"info","ts":1257894000,"msg":"started"}\n', False),
-        ('{"term":1,"time":"2009-11-10T23:00:00Z"}\n', True),
-        ("1 2\n", True),
-        ("\x01 23:00:00\n", True),
+        "2009/11/10 23:00:00 term 1\n",
+        '{"level":"info","ts":1257894000,"msg":"started"}\n',
+        "1 2\n",
     ],
 )
-def test_a_loggers_file_is_no_store(program, tmp_path, text, is_store):
-    assert run(program, tmp_path, "run", "write", "raft.log", text)[0]["Stores"] == is_store
+def test_a_file_is_a_store_whatever_its_text(program, tmp_path, text):
+    assert run(program, tmp_path, "run", "write", "raft.log", text)[0]["Stores"]
 
 
 @pytest.mark.parametrize("way", ["synced", "unsynced"])

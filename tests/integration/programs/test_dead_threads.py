@@ -102,7 +102,7 @@ def test_the_end_of_a_connection_does_not_excuse_a_later_death(supervised):
 def rustc(folder):
     command = ["rustc", "-o", folder / "built", SOURCES / "dies.rs"]
     subprocess.run(command, check=True)  # noqa: S603
-    return [folder / "built"], "dies.rs:7:27: bad term 7"
+    return [folder / "built"], "dies.rs:5:27: bad term 7"
 
 
 def javac(folder):

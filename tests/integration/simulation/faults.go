@@ -106,7 +106,7 @@ func (s *faulty) Handle(event Event) Outputs {
 	}
 	last, term := s.lastIndex(), s.termAt(s.lastIndex())
 	out := s.Raft.Handle(event)
-	out.Answers = nil // it has its own, by an option
+	out.Answers = nil           // it has its own, by an option
 	if s.termAt(last) != term { // a conflict has truncated the log, which the self-test does not reach
 		s.hasTruncated = true
 		s.strike(fault, &out)
