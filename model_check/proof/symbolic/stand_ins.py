@@ -30,7 +30,7 @@ MUTATING_METHODS = frozenset(
     __ior__ __isub__ __ixor__ __missing__ __setitem__""".split()  # noqa: SIM905 - shorter so
 )
 """The methods by which the built-in containers change."""
-SMALL_COUNTS = "No run lasts so long that a term, an index or a count reaches 2**64."
+SMALL_COUNTS = "No integer that a server stores or sends reaches 2**64."
 
 
 class StandIn:
