@@ -15,6 +15,8 @@ from model_check.output.files.writer import remove_earlier
 
 _KINDS = {"--json": REPORT, "--html": PAGE, "--junit": JUNIT}
 _HELP = frozenset({"-h", "--help", "--help-all", "--version"})
+_READERS = (["check", "replay"], ["schedule"], ["explore"])
+"""The commands whose input may be a JSON report."""
 _INDEX = "index.html"
 """The page with the verdict, if ``--html`` names a directory."""
 
@@ -28,13 +30,17 @@ def remove_earlier_reports(arguments: Sequence[str]) -> None:
     words = [part for word in arguments for part in _split(word)]
     named = [it for it in range(1, len(words)) if words[it - 1] in kinds]
     outputs = [it for it in named if "--" not in words[:it]]
-    inputs = [Path(word) for it, word in enumerate(words) if it not in outputs]
+    reads_reports = any(own[: len(command)] == command for command in _READERS)
+    # What follows "--" may be another program, which may read anything.
+    first = 0 if reads_reports else [*words, "--"].index("--")
+    inputs = [Path(words[it]) for it in range(first, len(words)) if it not in outputs]
     for index in outputs:
         with suppress(OSError, ValueError):  # the guard of outputs says what is wrong with it
             path = Path(words[index])
             path = path / _INDEX if path.is_dir() else path
-            if not any(_is_same(path, other) for other in inputs):
-                remove_earlier(path, kinds[words[index - 1]])
+            option = words[index - 1]
+            if option != "--json" or not any(_is_same(path, other) for other in inputs):
+                remove_earlier(path, kinds[option])
 
 
 def _split(word: str) -> list[str]:

@@ -75,6 +75,7 @@ def test_every_edit_shows(content, data):
         "check --servers many {} out",
         "check --unknown {} out",
         "chekc {} out",
+        "linearizable mistyped.txt out {} out",
     ],
 )
 def test_a_refused_command_leaves_no_earlier_report(option, line):
@@ -99,7 +100,7 @@ def test_a_command_that_breaks_off_leaves_no_earlier_report(error, monkeypatch):
 
 
 @pytest.mark.parametrize(
-    "line", ["check --json out --help", "toy --bad -- --json out", "trace --bad out --json ./out"]
+    "line", ["check --json out --help", "toy --bad -- --json out", "schedule out --json ./out"]
 )
 def test_a_report_that_is_not_to_be_replaced_stays(line):
     Path("out").write_text(EARLIER)
