@@ -17,7 +17,8 @@ from model_check.cli.status_line import live_status
 from model_check.cli.verbose import verbose_option
 from model_check.histories.answer import linearizable_answer
 from model_check.linearizability.check import MOST_STATES, SearchBudget
-from model_check.linearizability.files import HistoryFile, find_runs, read_history
+from model_check.linearizability.files import find_runs, read_history
+from model_check.linearizability.history_file import HistoryFile
 from model_check.linearizability.judging import (
     HistoryOutcome,
     UnreadHistory,

@@ -16,9 +16,10 @@ from model_check.explain.advice import advice_after_stop
 from model_check.linearizability.check import UndecidedHistory
 from model_check.linearizability.explanation import SHOWN, explain, headline
 from model_check.linearizability.failed_writes import failed_writes
-from model_check.linearizability.files import HistoryFormat, LoadedHistory
+from model_check.linearizability.files import LoadedHistory
 from model_check.linearizability.format import GetLine
 from model_check.linearizability.history import Completed
+from model_check.linearizability.history_file import HistoryFormat
 from model_check.linearizability.initial_text import initial_advice, initial_explanation
 from model_check.linearizability.judging import (
     NOT_FURTHEST,

@@ -12,8 +12,8 @@ from msgspec import Meta, to_builtins
 
 from model_check.linearizability.check import UndecidedHistory, Work
 from model_check.linearizability.explanation import headline
-from model_check.linearizability.files import HistoryFormat
 from model_check.linearizability.format import AnyOperationLine, StoredValue
+from model_check.linearizability.history_file import HistoryFormat
 from model_check.linearizability.initial_text import initial_advice, initial_explanation
 from model_check.linearizability.judging import (
     HistoryOutcome,

@@ -143,6 +143,13 @@ def logs_of(
     return [log for parts in logs.values() for log in _in_order(sorted(parts), begins_log)]
 
 
+def rotated_parts(log: Path, files: Iterable[Path]) -> list[Path]:
+    """Those of ``files`` whose names show them to be older parts of ``log``."""
+    name = _unpacked_name(log)
+    older = (file for file in files if _unpacked_name(file) != name)
+    return [file for file in older if _rotation(_unpacked_name(file), {name})[0] == name]
+
+
 def _unpacked_name(file: Path) -> Path:
     return file.with_suffix("") if file.suffix in COMPRESSED_SUFFIXES else file
 

@@ -15,13 +15,14 @@ verdict that ignores the line could be wrong.
 import json
 import re
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
 from model_check.inputs.loggers import binary_journal_message, is_logger_field, without_colours
-from model_check.inputs.signs import RecordSigns, may_be_record
+from model_check.inputs.pretty import PrintedFields
+from model_check.inputs.signs import RecordSigns, is_other_record, may_be_record
 from model_check.inputs.sources import InputFile
-from model_check.inputs.syntax import PARSER, NotJson, parse_at
+from model_check.inputs.syntax import CUT_AND_CONTINUED, PARSER, NotJson, parse_at
 from raft_ref.support.errors import TOO_DEEP
 from raft_ref.support.limits import MAX_NESTING, is_too_deep
 from raft_ref.support.utf8 import STRAY, decoded, has_stray_bytes, stray_byte_error
@@ -87,6 +88,8 @@ class Skipped:
     """The first of them that is a part of an object, with a field of the format."""
     cut: tuple[int, bytes] | None = None
     """The line in whose middle the file ends, after its number."""
+    printed: PrintedFields = field(default_factory=PrintedFields, compare=False)
+    """The fields in the latest of them."""
 
 
 def records[T](
@@ -116,9 +119,12 @@ def records[T](
 
 
 def _after_prefix(line: bytes) -> bytes:
-    """The line from its first brace on. A prefix with a quote stays: it may be a cut-off record."""
+    """The line from its first brace on. A prefix stays if it may be a record: one with a quote,
+    or with fields of which the last runs into the brace."""
     start = line.find(b"{")
-    return line if start < 0 or b'"' in line[:start] else line[start:]
+    prefix = line[:start]
+    is_suspect = b'"' in prefix or (prefix[-1:].isalnum() and b"=" in prefix)
+    return line if start < 0 or is_suspect else line[start:]
 
 
 def _search_line(
@@ -147,19 +153,24 @@ def _search_line(
     except RecursionError:
         raise source.error(*TOO_DEEP, number, line) from None
     if not has_record and text.strip(_PUNCTUATION):
-        require_no_record(source, number, line, text, form.signs)
+        require_no_record(source, number, line, text, form.signs, skipped)
         _skip(number, line, text, form.signs, skipped)
 
 
 def require_no_record(
-    source: InputFile, number: int, line: bytes, text: str, signs: RecordSigns
+    source: InputFile, number: int, line: bytes, text: str, signs: RecordSigns, skipped: Skipped
 ) -> None:
-    """Refuse to skip a line, which has this ``text``, if it `may_be_record`."""
-    if may_be_record(STRAY.sub("", text), signs, is_whole=True):
+    """Refuse to skip a line, which has this ``text``, if it `may_be_record`, alone or together with
+    those that were ``skipped`` just before."""
+    text = STRAY.sub("", text)
+    if may_be_record(text, signs, is_whole=True):
         source.require_utf8(line, number)
         cause = "it has the fields of a record, but cannot be read as one"
         remedy = "correct the names of its fields, and write it as the other records are"
         raise source.error(cause, remedy, number, line)
+    if skipped.printed.complete_record(number, text, signs):
+        cause = "together with the lines before it, it has the fields of a record"
+        raise source.error(cause, "write each record as the others are, in one line", number, line)
 
 
 def _skip(number: int, line: bytes, text: str, signs: RecordSigns, skipped: Skipped) -> None:
@@ -190,7 +201,7 @@ def _records_in_text(
         RecursionError: if a record is nested too deep.
     """
     end = 0  # of the last JSON value
-    has_record = False
+    last: dict[str, Any] | None = None  # the latest record
     before = ""  # the text in front of the JSON values
     while opening := _OPENING.search(text, end):
         start = opening.start()
@@ -203,21 +214,57 @@ def _records_in_text(
             begins_line = opening[0].endswith('"') and not text[:start].strip(_PUNCTUATION)
             is_meant = (begins_line and not quotings) or (error.is_cut and may_be_cut)
             is_csv = text.startswith('{""', start)
+            if error.is_cut and may_be_cut:
+                yield from _record_after_cut(text, start, form)
             if is_meant or (not is_csv and may_be_record(text[start:], form.signs)):
                 raise
             break
-        for record in _records_in_value(value, form, quotings):
-            has_record = True
-            yield record
+        for last in _records_in_value(value, form, quotings):
+            yield last
+    _require_no_other_record(text, before, end, last, form.signs)
+
+
+def _require_no_other_record(
+    text: str, before: str, end: int, last: dict[str, Any] | None, signs: RecordSigns
+) -> None:
+    """Refuse a record in what stands ``before`` the JSON values of a text, or after their ``end``.
+
+    ``last`` is the last record among them. Beside it, a logger may repeat fields as context.
+    """
     after = text[end:]
-    if not has_record and '{""' in text and may_be_record(text, form.signs):
+    if last is None and '{""' in text and may_be_record(text, signs):
         raise NotJson("its quotes are doubled, as in CSV", "export it as text or JSON", text)
-    # Beside a record, a logger may repeat some of its fields as context.
-    if (not has_record or "{" in after) and may_be_record(after, form.signs):
+    if last is None or "{" in after or after[:1].isalnum():
+        if may_be_record(after, signs):
+            raise _why_no_record(text, end)
+    elif is_other_record(after, last, signs):
         raise _why_no_record(text, end)
     is_printed = "}" in before and _QUOTED_NAME.search(before)
-    if (not has_record or is_printed) and may_be_record(before, form.signs):
+    if (last is None or is_printed or before[-1:].isalnum()) and may_be_record(before, signs):
         raise _why_no_record(before, 0)
+
+
+def _record_after_cut(text: str, start: int, form: RecordFormat[Any]) -> Iterator[dict[str, Any]]:
+    """The whole record, if any, that ends a text whose object at ``start`` is cut off.
+
+    Raises:
+        NotJson: if that object is a record, too. It is then not the last one of its file.
+    """
+    text = text.rstrip()
+    position = start + 1
+    unclosed = 0
+    while unclosed <= MAX_NESTING and (opening := _OPENING.search(text, position)):
+        try:
+            value, position = form.parser.raw_decode(text, opening.start())
+        except ValueError:
+            position = opening.end()
+            unclosed += 1
+            continue
+        if position == len(text) and (found := [*_records_in_value(value, form, 0)]):
+            begun = text[start : opening.start()]
+            if not form.signs.fields.isdisjoint(_KEY.findall(begun)):
+                raise NotJson(*CUT_AND_CONTINUED, text, opening.start())
+            yield from found
 
 
 def _records_in_value(

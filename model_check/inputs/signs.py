@@ -8,6 +8,7 @@ Every reader describes its format by `RecordSigns`, and asks `may_be_record` bef
 import re
 from collections.abc import Collection, Mapping
 from functools import cached_property
+from typing import Any
 
 from model_check.inputs.loggers import plain
 
@@ -16,6 +17,8 @@ _QUOTE = r"""\\*["'“”„‘’`]{1,2}"""
 _ASSIGNMENT = r"\s*(?:=>|->|[:=])\s*"
 _FIELD = re.compile(rf"(?<![\w-])([\w-]++)(?:{_QUOTE})?{_ASSIGNMENT}|(?<![\w:]):([\w-]++)\s")
 """A name, as JSON, logfmt, EDN and the printed values of the usual languages have it."""
+_MOST_CONTEXT = 2
+"""The most fields of a format that a logger is taken to add to a record."""
 
 
 class RecordSigns:
@@ -79,3 +82,29 @@ def may_be_record(text: str, signs: RecordSigns, *, is_whole: bool = False) -> b
         return True
     others = (it for it in _FIELD.finditer(text) if not it.start() <= mark.start() < it.end())
     return any(plain(it[1] or it[2]) in signs.plain_fields for it in others)
+
+
+def is_other_record(text: str, record: Mapping[str, Any], signs: RecordSigns) -> bool:
+    """Whether the text beside a record may be another one, and not a logger's context.
+
+    Context agrees with the record, and adds few fields of the format.
+
+    >>> signs = RecordSigns({"e": ["up"]}, ["e", "life"])
+    >>> [is_other_record(f"e=up life={it}", {"e": "up", "life": 1}, signs) for it in (1, 2)]
+    [False, True]
+    """
+    if not may_be_record(text, signs):
+        return False
+    own = {plain(name): value for name, value in record.items()}
+    added = set()
+    for field in _FIELD.finditer(text):
+        name = plain(field[1] or field[2])
+        if name not in signs.plain_fields and not signs.mark.match(text, field.start()):
+            continue
+        if name not in own:
+            added.add(name)
+        elif type(own[name]) in (int, str):
+            same = rf"(?:{_QUOTE}|:)?{re.escape(str(own[name]))}(?![\w-])"
+            if not re.compile(same, re.IGNORECASE).match(text, field.end()):
+                return True
+    return len(added) > _MOST_CONTEXT

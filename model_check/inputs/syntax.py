@@ -12,6 +12,11 @@ from typing import Any
 from raft_ref.support.limits import MAX_NESTING, is_too_deep
 
 PARSER = json.JSONDecoder(strict=False)
+CUT_AND_CONTINUED = (
+    "a line is cut off and another goes on from there, as after a crash and a restart",
+    "remove the part that is cut off",
+)
+"""A cause and its remedy."""
 _CUT_TOKEN = re.compile(r"(?:t|tr|tru|f|fa|fal|fals|n|nu|nul|-|\.|[eE][-+]?|\\?u[0-9a-fA-F]{0,4})?")
 _NEW_LINE = re.compile(r'\{\s*"')
 
@@ -81,8 +86,7 @@ def _explained(text: str, start: int, error: json.JSONDecodeError) -> NotJson:
         cause = "JSON allows no comments"
         remedy = "remove them"
     elif _has_later_object(text, start, index):
-        cause = "a line is cut off and another goes on from there, as after a crash and a restart"
-        remedy = "remove the part that is cut off"
+        cause, remedy = CUT_AND_CONTINUED
     return NotJson(cause.removesuffix(" at"), remedy, text, index)
 
 

@@ -11,9 +11,10 @@ sequential specifications. `search` looks for an order of the operations on one 
 of `timeline`. `check` does so for each key, and has `witness` verify the orders that were found.
 `explanation` explains a negative result. These take any model.
 
-``raft-ref linearizable`` judges files (`judging`). `files` recognises a file's format. `native`
-reads raft-ref's own `format`, with the help of `clocks`, and `jepsen/` reads the formats of other
-tools. `values` infers the model, and `stores/` has a faster search for just these models.
+``raft-ref linearizable`` judges files (`judging`). `files` loads them: `directories` chooses among
+those of Jepsen's store, and `history_file` recognises a file's format. `native` reads raft-ref's
+own `format`, with the help of `clocks`, and `jepsen/` reads the formats of other tools. `values`
+infers the model, and `stores/` has a faster search for just these models.
 `initial_values` tries other initial values of the store before a history is reported, and `vacuity`
 says which faults a history could have shown. Nothing here knows of Raft.
 

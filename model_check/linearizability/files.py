@@ -11,18 +11,17 @@ from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from itertools import chain
 from pathlib import Path
-from typing import Literal, NamedTuple
+from typing import NamedTuple
 
 from model_check.inputs.finding import files_in, logs_of
-from model_check.inputs.loggers import without_colours
 from model_check.inputs.records import FRAGMENT
-from model_check.inputs.sources import COMPRESSED_SUFFIXES, InputFile
 from model_check.linearizability.clocks import HistoryClock
+from model_check.linearizability.directories import histories_in
 from model_check.linearizability.format import AnyOperationLine
+from model_check.linearizability.history_file import HistoryFile
 from model_check.linearizability.jepsen import events
 from model_check.linearizability.jepsen.calls import JepsenCall, merged, paired
 from model_check.linearizability.jepsen.edn_values import as_text
-from model_check.linearizability.jepsen.events import SkippedLines
 from model_check.linearizability.jepsen.keys import (
     as_pairs,
     has_independent_keys,
@@ -36,108 +35,7 @@ from model_check.linearizability.jepsen.operations import operations_of
 from model_check.linearizability.jepsen.workload import Workload, workload_of
 from model_check.linearizability.native import PAGE, read_lines
 from model_check.linearizability.values import unified
-from raft_ref.support.errors import InputError, NotText
-from raft_ref.support.limits import MAX_LINE
-
-type HistoryFormat = Literal["raft-ref", "edn", "edn-in-log", "json", "columns"]
-"""All but the first are Jepsen's. ``columns`` are those of ``history.txt`` and of its log."""
-
-_STORED = ("history.edn", "history.txt", "jepsen.log")
-"""The files of a run in Jepsen's store that have its history, the best first."""
-_EDN = re.compile(rb"(?:[\s,\[(]++|;.*+|(?:\^|#(?=\S))[^\s,\[({]*+)*+\{(?:[\s,]++|;.*+)*+:")
-"""A map of keywords, after any brackets, comments, tags and metadata."""
-_MAY_BE_EDN = re.compile(rb"[\s,\[(]*+(?:;|#_|\{[^{}]*:type\s)")
-"""A comment, a discarded form, or an event whose first key is no keyword. No logger begins so."""
-_SIGNS: Sequence[tuple[HistoryFormat, re.Pattern[bytes]]] = (
-    ("raft-ref", re.compile(rb'invoked\\*"\s*:(?!\s*(?:true|false))')),
-    (
-        "columns",
-        re.compile(rb"(?:\t|\\t|#011|\d |:nemesis ) *:(?:invoke|info) *(?:[\t\\#]|(?<= ):)"),
-    ),
-    ("json", re.compile(rb'type\\*"\s*:\s*\\*":?(?i:invoke)\\*"')),
-)
-_OF_A_RUN = re.compile(
-    r"(?:history|results|test|jepsen)\.[a-z.]+|independent|(?!history).*\.(?:log|out|txt)\b.*"
-)
-"""The other files of a run, with its logs. They repeat the history or parts of it, or have none."""
-_FIRST_EVENT = re.compile(rb'[^}]*index"?:? ?0\b')
-"""Matches a text whose first event has the index 0, and so begins a run."""
-_LINE_ENDS = (b"\n", b"\r\n", b"\r")
-_MAP = re.compile(rb":type :invoke\b")
-
-
-class HistoryFile(InputFile):
-    """A file whose format is known from its beginning."""
-
-    def __init__(self, path: Path) -> None:
-        super().__init__(path)
-        self.skipped = SkippedLines()
-        self._head: list[bytes] = []
-        self._line_ends = bytearray()
-        """For each line, the position of its end in `_LINE_ENDS`."""
-        self._rest = super().chunks()
-        self.has_events = True
-        """Whether its beginning has an operation or an invocation."""
-        self.format = self._recognised()
-        self.begins_run = bool(self._head and _FIRST_EVENT.match(self._head[0]))
-
-    def chunks(self) -> Iterator[bytes]:
-        """The text in pieces. It can be read only once."""
-        return chain(self._head, self._rest)
-
-    def release(self) -> None:
-        """Close the file until it is read, if it can be opened again."""
-        if self.path.is_file():
-            self._head = []
-            self._rest = super().chunks()
-            self._line_ends.clear()
-
-    def _with_line_feeds(self, text: bytes) -> bytes:
-        if b"\r" in text:
-            self._line_ends.extend(map(_LINE_ENDS.index, re.findall(rb"\r\n?|\n", text)))
-        else:
-            self._line_ends.extend(bytes(text.count(b"\n")))
-        return super()._with_line_feeds(text)
-
-    def _end_before(self, number: int) -> str:
-        """The line end before the line with this number, as the file has it."""
-        return _LINE_ENDS[self._line_ends[number - 2]].decode() if number > 1 else ""
-
-    def _recognised(self) -> HistoryFormat:
-        length = 0
-        has_map = False
-        for chunk in self._rest:
-            self._head.append(chunk)
-            length += len(chunk)
-            if length == len(chunk) and _EDN.match(chunk):
-                self.has_events = b":invoke" in chunk
-                return "edn"
-            # The format whose sign comes first in the text wins.
-            first: HistoryFormat | None = None
-            text = without_colours(chunk)
-            end = len(text)
-            for name, sign in _SIGNS:
-                if found := sign.search(text, 0, end):
-                    first = name
-                    end = found.start()
-            if first:
-                return first
-            has_map = has_map or _MAP.search(chunk) is not None
-            if length > MAX_LINE // 4:
-                break
-        self.has_events = has_map
-        if has_map and _MAY_BE_EDN.match(self._head[0]):
-            return "edn"
-        return "edn-in-log" if has_map else "raft-ref"
-
-    def events(self) -> Iterator[events.JepsenEvent]:
-        """The events in a file of Jepsen's."""
-        if self.format == "columns":
-            return events.column_events(self, self.skipped)
-        if self.format == "json":
-            return events.json_events(self, self.skipped)
-        lines = self.lines() if self.format == "edn" else events.maps_in_log(self, self.skipped)
-        return events.edn_events(self, lines, self.skipped, self._end_before)
+from raft_ref.support.errors import InputError
 
 
 class LoadedHistory(NamedTuple):
@@ -211,7 +109,7 @@ def find_runs(paths: Sequence[Path], merge: bool | None = None) -> list[list[His
         InputError: if a file is given twice or is no text, or such files cannot be merged.
         OSError: if a file cannot be read.
     """
-    found = [file for path in paths for file in _histories_in(path)]
+    found = [file for path in paths for file in histories_in(path)]
     logs = [[_recognised(each) for each in log] for log in logs_of(files_in(found))]
     if merge:
         return [list(chain(*logs))]
@@ -239,41 +137,6 @@ def _recognised(path: Path) -> HistoryFile:
     file = HistoryFile(path)
     file.release()  # there may be more files than a process may keep open
     return file
-
-
-def _histories_in(path: Path) -> list[Path]:
-    """``path``, unless it is a directory with runs of Jepsen's or Maelstrom's store.
-
-    Then these are the history of each run, and the other files that have operations.
-    """
-    stored: list[Path] = []
-    others: list[Path] = []
-    if str(path) != "-" and path.is_dir():
-        _search_store(path, stored, others)
-    return [*stored, *filter(_has_events, others)] if stored else [path]
-
-
-def _search_store(directory: Path, stored: list[Path], others: list[Path]) -> None:
-    names = (
-        directory / f"{name}{suffix}" for name in _STORED for suffix in ("", *COMPRESSED_SUFFIXES)
-    )
-    own = sorted(filter(Path.is_file, names), key=lambda each: not each.stat().st_size)
-    stored += own[:1]
-    for each in sorted(directory.iterdir()):
-        if each.name.startswith(".") or (own and _OF_A_RUN.fullmatch(each.name)):
-            continue
-        if each.is_file():
-            others.append(each)
-        elif each.is_dir() and not each.is_symlink():
-            # The directories of a run have the logs of its servers.
-            _search_store(each, stored, [] if own else others)
-
-
-def _has_events(path: Path) -> bool:
-    try:
-        return HistoryFile(path).has_events
-    except NotText:
-        return False
 
 
 def read_history(files: Sequence[HistoryFile], independent: bool | None = None) -> LoadedHistory:

@@ -29,7 +29,8 @@ from model_check.adequacy import OF_RECORDING, OF_SERVICE, Adequacy, adequacy
 from model_check.findings.controls import Control, results_of, why_inconclusive
 from model_check.histories.answer import history_reason
 from model_check.linearizability.check import SearchBudget
-from model_check.linearizability.files import HistoryFile, read_history
+from model_check.linearizability.files import read_history
+from model_check.linearizability.history_file import HistoryFile
 from model_check.linearizability.judging import JudgedHistory, details, judge_history, verdict_of
 from model_check.linearizability.stores.check import RefutedLines
 from model_check.linearizability.vacuity import history_milestones

@@ -9,12 +9,14 @@ them. Invalid input gives the verdict ``malformed`` rather than an exception.
 """
 
 from collections.abc import Iterator
+from difflib import get_close_matches
 from pathlib import Path
-from typing import get_args
+from typing import Any, get_args
 
 import msgspec
-from msgspec.structs import replace
+from msgspec.structs import fields, replace
 
+from model_check.inputs.loggers import has_level
 from model_check.inputs.records import FRAGMENT, Loose, RecordFormat, Skipped, records
 from model_check.inputs.signs import RecordSigns
 from model_check.inputs.sources import InputFile
@@ -29,13 +31,30 @@ from raft_ref.support.errors import InputError, excerpt
 _SEE = "see spec/formats/wire_format.md"
 _EVENTS = [each.__struct_config__.tag for each in get_args(WireRecord)]
 _SIGNS = RecordSigns(
-    # The name "e" may have a wrong letter.
-    {r"e\w?|\we?": _EVENTS, "life": r"\d", "v": r"[\w.]*\s?[{(\[]"},
+    # The name "e" may have a wrong letter. A payload has fields, unlike a version in "v".
+    {r"e\w?|\we?": _EVENTS, "life": r"\d", "v": r"[\w.]*\s?(?:\{|[(\[]\W{0,3}[a-z]\w*\W{0,2}[:=])"},
     ("e", "server", "life", "id", "to", "call", "v", "voters", "reason", "n"),
 )
+_REQUIRED = [
+    {field.encode_name for field in fields(each) if field.required} for each in get_args(WireRecord)
+]
+"""The fields that each kind of record must have."""
+
+
+def _is_record(value: dict[str, Any]) -> bool:
+    """Whether an object is meant as a record. A logger's line may have an error in ``e``."""
+    if "e" not in value:
+        return False
+    event = str(value["e"])
+    is_logged = has_level(value) or "msg" in value or "message" in value
+    if not is_logged or get_close_matches(event[:40].lower(), _EVENTS, cutoff=0.7):
+        return True
+    return " " not in event and any(it and it <= value.keys() for it in _REQUIRED)
+
+
 _FORMAT: RecordFormat[WireRecord] = RecordFormat(
     msgspec.json.Decoder(WireRecord).decode,
-    lambda value: "e" in value,
+    _is_record,
     _SIGNS,
 )
 """How to decode a record, and how to recognise one in a JSON object or in a line of text."""

@@ -26,8 +26,9 @@ from model_check.findings.promises import LibraryPromise
 from model_check.findings.signature import Signature
 from model_check.kernel.monitor import TOTALITY
 from model_check.linearizability.check import SearchBudget
-from model_check.linearizability.files import HistoryFile, read_history
+from model_check.linearizability.files import read_history
 from model_check.linearizability.history import Completed
+from model_check.linearizability.history_file import HistoryFile
 from model_check.linearizability.judging import JudgedHistory, judge_history
 from model_check.linearizability.stores.check import RefutedLines
 from model_check.wire.report import WireFinding

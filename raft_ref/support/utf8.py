@@ -42,6 +42,11 @@ def has_stray_bytes(data: bytes) -> bool:
     return False
 
 
+def after_stray_bytes(data: bytes) -> bytes:
+    """Some bytes without the stray ones at their beginning."""
+    return re.sub(f"^{STRAY.pattern}+", "", decoded(data)).encode(errors="surrogateescape")
+
+
 def stray_byte_error(text: str, file: str, number: int) -> NotUtf8:
     """The error for the first stray byte in a `decoded` line, which has this number."""
     found = STRAY.search(text)

@@ -445,6 +445,34 @@ def test_no_history_in_a_store_is_left_out(name, tmp_path):
     assert run(["linearizable", str(tmp_path)]) == 4  # on its own, the read needs --initial 1
 
 
+@pytest.mark.parametrize("older", ["jepsen.log.1", "old/jepsen.log.1", "jepsen.log-20260105"])
+@pytest.mark.parametrize("present", ["", "INFO Analyzing\n", columns("write 3")])
+def test_the_rotated_parts_of_a_stored_log_are_read(older, present, tmp_path):
+    (tmp_path / "old").mkdir()
+    (tmp_path / "jepsen.log").write_text(present)
+    (tmp_path / older).write_text(columns("write 1", "write 2", "read nil -> ok 1"))
+    assert run(["linearizable", str(tmp_path)]) == 1
+
+
+@pytest.mark.parametrize("name", ["history.txt", "jepsen.log", "history.json", "n1/client.log"])
+@pytest.mark.parametrize("form", ["jepsen.log", "JSON"])
+def test_a_file_of_a_run_is_left_out_only_if_it_repeats_the_history(name, form, tmp_path):
+    (tmp_path / "n1").mkdir()
+    (tmp_path / "n1" / "crashed.log").write_bytes(b"INFO started\n\0\0\0\0")
+    (tmp_path / "results.edn").write_text("{:op {:process 9, :type :invoke, :f :read}}")
+    (tmp_path / "history.edn").write_text(maps(keyed(5)))
+    (tmp_path / name).write_text(FORMS[form](keyed(5)))
+    assert len(find_runs([tmp_path])) == 1
+    (tmp_path / name).write_text(FORMS[form](keyed(7)))
+    assert run(["linearizable", str(tmp_path)]) == 1
+
+
+def test_a_clients_file_beside_a_stored_name_is_read(tmp_path):
+    (tmp_path / "history.txt").write_text(CLEAN)
+    (tmp_path / "client.txt").write_text('{"operation": "get", "invoked": 1}\n')
+    assert [len(files) for files in find_runs([tmp_path])] == [2]
+
+
 def test_rotated_edn_is_one_run_unless_its_index_begins_again(tmp_path):
     calls = columns("write 1", "read nil -> ok 1")
     lines = maps(calls).splitlines(keepends=True)

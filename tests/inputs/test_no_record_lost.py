@@ -149,6 +149,91 @@ def test_a_record_in_another_notation_is_refused(reader, tmp_path):
     assert not skipped
 
 
+PRETTY = {
+    "node": lambda it: ["{", *(f"  {k}: {v!r}," for k, v in it.items()), "}"],
+    "rust": lambda it: ["Op {", *(f"    {k}: {_flat(v)}," for k, v in it.items()), "}"],
+    "spew": lambda it: ["(main.Op) {", *(f" {k.title()}: (T) {_flat(v)}," for k, v in it.items())],
+    "yaml": lambda it: ["---", *(f"{k}: {_flat(v).strip('"')}" for k, v in it.items())],
+    "pprint": lambda it: f"Op({',\n   '.join(f'{k}={_flat(v)}' for k, v in it.items())})".split(
+        "\n"
+    ),
+}
+
+
+def _flat(value):
+    return "Inner {}" if isinstance(value, dict) else json.dumps(value)
+
+
+@every_reader
+def test_a_record_over_several_lines_is_refused(reader, tmp_path):
+    lines = _lines(reader)
+    skipped = [
+        (name, place)
+        for name, notation in PRETTY.items()
+        for place, wrapper in WRAPPERS.items()
+        for printed in [[wrapper(line).encode() for line in notation(reader.records[-1])]]
+        if _read(reader, tmp_path, lines + printed)
+    ]
+    assert not skipped
+
+
+@every_reader
+def test_neighbouring_lines_for_people_are_skipped(reader, tmp_path):
+    lines = _lines(reader)
+    others = [b"INFO event=start", b"INFO server=1", b"INFO type: ok", b"INFO key: x"]
+    others += [b"config:", b"server: 1", b"id: 2", b"key: x", b"event: start of the listener"]
+    assert _read(reader, tmp_path, lines + others) == _read(reader, tmp_path, lines)
+
+
+@pytest.mark.parametrize("name", ["trace", "wire", "history", "jepsen-json"])
+def test_logfmt_beside_a_record_is_refused_unless_it_repeats_it(name, tmp_path):
+    reader = READERS[name]
+    *lines, last = _lines(reader)
+    other, same = (
+        NOTATIONS["logfmt"]({k: v for k, v in it.items() if not isinstance(v, dict)}).encode()
+        for it in reader.records[-2:]
+    )
+    for line in (last + other, last + b" " + other, other + last):
+        assert _read(reader, tmp_path, [*lines, line]) is None
+    assert _read(reader, tmp_path, [*lines, last + b" " + same]) > 1
+
+
+@pytest.mark.parametrize("name", ["trace", "wire"])
+def test_a_record_after_a_cut_off_line_is_not_dropped(name, tmp_path):
+    reader = READERS[name]
+    *lines, last = _lines(reader)
+    whole = _read(reader, tmp_path, [*lines, last])
+    for cut in (lines[-1], b'{"level": "info", "took": 3}'):
+        for end in range(1, len(cut)):
+            (tmp_path / "log").write_bytes(b"\n".join([*lines, cut[:end] + last]))
+            assert reader.read(tmp_path / "log") in (None, whole)
+
+
+@pytest.mark.parametrize("line", [b"\xe9lan", b"\0INFO up", b"\xff", b"\xe9; a", "élan".encode()])
+def test_a_stray_byte_may_begin_a_line_between_maps(line, tmp_path):
+    reader = READERS["jepsen-edn"]
+    first, *rest = _lines(reader)
+    assert _read(reader, tmp_path, [first, line, *rest]) == 2
+
+
+@pytest.mark.parametrize(
+    ("line", "is_skipped"),
+    [
+        (b'{"level": "error", "msg": "dial failed", "e": "connection refused", "id": 3}', True),
+        (b'{"level": "error", "e": "EOF"}', True),
+        (b"INFO loaded config v=[1.2.3] server=a", True),
+        (b"INFO started v=1.2 (linux) server=a", True),
+        (b'{"level": "info", "e": "retrun"}', False),
+        (b'{"level": "info", "e": "answered", "call": 1}', False),
+        (b'{"e": "nonsense"}', False),
+        (b"e=hadled call=1 v=map[Term:1]", False),
+    ],
+)
+def test_a_wire_tells_a_loggers_fields_from_a_misspelt_event(line, is_skipped, tmp_path):
+    reader = READERS["wire"]
+    assert (_read(reader, tmp_path, [*_lines(reader), line]) is not None) == is_skipped
+
+
 @pytest.mark.parametrize(
     "names", [*permutations(["history", "jepsen-json", "jepsen-edn", "jepsen-columns"], 2)], ids=str
 )

@@ -4,7 +4,7 @@ them.
 An event is the invocation or the completion of an operation. In EDN, Clojure's notation, it is a
 map such as ``{:process 0, :type :invoke, :f :write, :value 3}``. The same fields may come as JSON,
 or as the columns of ``history.txt`` or of a log. Each form has its generator here, which
-`model_check.linearizability.files` chooses. `calls` then pairs the events.
+`model_check.linearizability.history_file` chooses. `calls` then pairs the events.
 
 A line that seems to be a damaged event is an error, since skipping it could change the verdict.
 """
@@ -26,7 +26,7 @@ from model_check.linearizability.decimals import EXACT_PARSER, LongNumber, exact
 from model_check.linearizability.jepsen.edn import EdnParser, NotEdn, first_form
 from model_check.linearizability.jepsen.edn_values import as_text, atom, content, double, string
 from model_check.linearizability.signs import SIGNS
-from raft_ref.support.utf8 import decoded, has_stray_bytes
+from raft_ref.support.utf8 import after_stray_bytes, decoded, has_stray_bytes
 
 _PART_OF_EVENT = re.compile(rb"(?:^|[\s{]):\w|\b(?i:ok|fail)\b|\w\t|^\s*\d+ |^[^{]*\}\s*$")
 """Matches a keyword, an outcome, a column, a leading process number, or the end of a map."""
@@ -46,12 +46,14 @@ class SkippedLines(Skipped):
             InputError: if it may be an event in another format.
         """
         text = decoded(_message(line))
-        if SIGNS.part.search(text) or (_MAP.match(line) and _INVOCATION.search(line)):
+        # The generator in a log's description of the test has invocations without a process.
+        is_invocation = _MAP.match(line) and _INVOCATION.search(line) and b":process" in line
+        if SIGNS.part.search(text) or is_invocation:
             cause = "the event is not in the format of the others"
             raise source.error(cause, "give each history in a file of its own", number, line)
         # A log repeats events as maps in its analysis, so `lost_answers` decides on those.
         if not _OF_MAP.search(line):
-            require_no_record(source, number, line, text, SIGNS)
+            require_no_record(source, number, line, text, SIGNS, self)
         self.count += 1
         self.first = self.first or (number, line)
         if _PART_OF_EVENT.search(line):
@@ -118,7 +120,7 @@ _MOST_KNOWN = 4096
 _LEARNT_AFTER = 4
 """This many maps with the same keys are parsed before a pattern is made for them."""
 
-_LOGGED = re.compile(rb"[A-Za-z0-9\x1b]|-- |\[\w")
+_LOGGED = re.compile(rb"[A-Za-z0-9\x1b\xc3-\xed]|-- |\[\w")
 """Matches the beginning of a logger's line: a word, a time, a colour or a bracketed tag."""
 _OF_MAP = re.compile(rb":(?:process|type|f|value)\s")
 
@@ -193,12 +195,13 @@ def edn_events(  # noqa: C901 - for speed
                 for blank in range(parsed + 1, number) if parser.is_in_string else ():
                     yield from parser.feed(source.recent_line(blank).decode(), end_before(blank))
                 parsed = number
-                is_logged = is_between and not parser.wrapper and _LOGGED.match(line)
-                text = _map_in(line) if is_logged else line
+                rest = after_stray_bytes(line) if is_between and source.has_stray_bytes else line
+                is_logged = is_between and not parser.wrapper and _LOGGED.match(rest)
+                text = _map_in(rest) if is_logged else rest
                 if is_logged and not text and not _OF_MAP.search(line):
                     skipped.add(source, number, line)
                     continue
-                for form in parser.feed(decoded(text or line), end_before(number)):
+                for form in parser.feed(decoded(text or rest), end_before(number)):
                     yield _event_of_map(form, source, number, is_first=not seen)
                     seen[keys := tuple(form)] += 1
                     if len(layouts) < _MOST_LAYOUTS:
