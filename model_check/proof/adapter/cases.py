@@ -17,7 +17,7 @@ from model_check.proof.adapter.shapes import Shape
 from model_check.proof.adapter.steps import started, take_step
 from model_check.proof.adapter.views import ServerView, server_view, with_view_terms
 from model_check.proof.interpreter.terms import TRUE, Sym, conjunction, conjuncts, disjunction, ite
-from model_check.proof.symbolic.branches import Snapshot, reading_only
+from model_check.proof.symbolic.branches import Snapshot
 from model_check.proof.symbolic.descriptions import (
     Compound,
     Constant,
@@ -178,7 +178,7 @@ def shown(subject: Subject, names: ServerNames, node: int, shape: Shape, assumed
 
     def show() -> ServerView:
         server = built(shape.description)
-        with reading_only(Snapshot(server).objects):
+        with Snapshot(server).only_read():
             state = RUN.models.called(server.state)
             view = server_view(state, ranks)
             require_json(copy_described(state), "`state`")

@@ -12,7 +12,7 @@ from typing import Any
 
 from model_check.proof.adapter.plain_data import require_json
 from model_check.proof.interpreter.terms import TRUE
-from model_check.proof.symbolic.branches import Snapshot, reading_only, with_merged_paths
+from model_check.proof.symbolic.branches import Snapshot, with_merged_paths
 from model_check.proof.symbolic.execution import RUN, note_traceback
 from model_check.proof.symbolic.heap import copy_described, described
 from model_check.proof.symbolic.lists import sequence
@@ -92,7 +92,7 @@ def _state_of_loggers() -> list[object]:
 def _declaring(*roots: object) -> Iterator[None]:
     """Within this, code must run to its end, and leave these objects as they are."""
     try:
-        with reading_only(Snapshot(*roots).objects):
+        with Snapshot(*roots).only_read():
             yield
     except Exception as error:
         what = f"a {type(error).__name__} that may be raised while the adapter starts"
@@ -131,7 +131,7 @@ def call_between_steps(
     library: Mapping[str, Any], server: Any, *, has_timer: bool, has_disk: bool
 ) -> None:
     """Make the calls that may follow any step, but for that of ``state``."""
-    with reading_only(Snapshot(server).objects):
+    with Snapshot(server).only_read():
         if bool(library["_reports"](server, _TIMER)) != has_timer:
             RUN.refuse("a `provides` whose answer changes", "Let it depend only on the options.")
         if library["_failing_disk"](server) is not None and not has_disk:

@@ -15,10 +15,10 @@ from model_check.proof.symbolic.descriptions import (
     Rows,
     Subset,
 )
-from model_check.proof.symbolic.encodings import SURROGATE_PAIR
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.heap import Encoding
 from model_check.proof.symbolic.objects import indexed_dict
+from model_check.proof.symbolic.surrogates import SURROGATE_PAIR
 
 _SCALARS = (str, int, float, bool, NoneType)
 

@@ -12,12 +12,13 @@ from types import BuiltinMethodType, CellType, FunctionType, MethodType, SimpleN
 from typing import Any
 
 from model_check.proof.symbolic.descriptions import AnyOrder, Rows
+from model_check.proof.symbolic.domains import CONTAINERS
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.objects import Attribute, Closure, exact_key, slots_of
 from model_check.proof.symbolic.stand_ins import ListStore, StandIn, Store
 
-_REFILLS: Counter[int] = Counter()
-"""By id, how often `fill` has emptied a container."""
+REFILLS: Counter[int] = Counter()
+"""By id, how often `fill` has emptied a container, or the code has removed a key from it."""
 
 
 def assembled(kind: Any, keys: Sequence[Any], values: list[Any]) -> Any:
@@ -91,13 +92,14 @@ def fill(thing: Any, kind: Any, keys: Sequence[Any], values: Sequence[Any]) -> N
 
 def _empty(thing: Any, base: Any) -> None:
     if base.__len__(thing):
-        _REFILLS[id(thing)] += 1
+        REFILLS[id(thing)] += 1
         base.clear(thing)
 
 
 def refills_behind(iterator: object) -> int:
-    """A number that rises whenever `fill` may have made a real iterator lose its place."""
-    return sum([_REFILLS.get(id(each), 0) for each in gc.get_referents(iterator)])
+    """A number that rises whenever a real iterator may have lost its place."""
+    behind = gc.get_referents(iterator)
+    return sum([REFILLS.get(id(it), 0) for it in behind if issubclass(type(it), CONTAINERS)])
 
 
 def _is_same_key(old: object, new: object) -> bool:

@@ -26,7 +26,7 @@ from model_check.proof.symbolic.descriptions import (
     with_terms,
 )
 from model_check.proof.symbolic.errors import accepted
-from model_check.proof.symbolic.execution import RUN, note_traceback
+from model_check.proof.symbolic.execution import CHANGE_WHILE_SHOWN, RUN, note_traceback
 from model_check.proof.symbolic.heap import Builder, Describer
 from model_check.proof.symbolic.merging import merged
 from model_check.proof.symbolic.objects import (
@@ -167,6 +167,26 @@ class Snapshot:
             if not (is_alike and _are_the_same(new.keys + new.values, old.keys + old.values)):
                 numbers.append(number)
         return numbers
+
+    def require_unchanged(self, numbers: Iterable[int], but: type | None = None) -> None:
+        """Refuse if any of these objects, which have changed, shows that to the code. A `Store`
+        checks each write itself, and a read may give the same value another form in it."""
+        kinds = (type(self.objects[each]) for each in numbers)
+        if any(each is not but and not issubclass(each, Store) for each in kinds):
+            RUN.refuse(CHANGE_WHILE_SHOWN, "Take a lock there only in a `with` statement.")
+
+    @contextmanager
+    def only_read(self, but: type | None = None) -> Iterator[None]:
+        """Within this, a change of any object is refused, ``but`` for those of one class."""
+        with reading_only(each for each in self.objects if type(each) is not but):
+            try:
+                yield
+            except Interruption:
+                raise
+            except Exception:
+                self.require_unchanged(self.changed(), but)
+                raise
+        self.require_unchanged(self.changed(), but)
 
     def restore(self) -> None:
         """Put back what each object held."""
@@ -341,7 +361,10 @@ def with_merged_paths(part: Callable[[], Any], *, is_pure: bool = False) -> Any:
     snapshot = Snapshot(part)
     with reading_only(snapshot.objects if is_pure else ()):
         outcomes = RUN.recorded(lambda: snapshot.merged(snapshot.outcomes(part)))
-    return snapshot.continue_with(chosen(outcomes))
+    outcome = chosen(outcomes)
+    if is_pure:
+        snapshot.require_unchanged(outcome.changes)
+    return snapshot.continue_with(outcome)
 
 
 @contextmanager

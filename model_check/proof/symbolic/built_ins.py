@@ -26,7 +26,13 @@ from model_check.proof.symbolic.encodings import REPR
 from model_check.proof.symbolic.errors import deliberate, real_call, require_genuine
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.heap import is_constant
-from model_check.proof.symbolic.iteration import Generated, as_generated, opened, require_restorable
+from model_check.proof.symbolic.iteration import (
+    Generated,
+    as_generated,
+    opened,
+    require_restorable,
+    watched,
+)
 from model_check.proof.symbolic.keys import MISSING
 from model_check.proof.symbolic.lists import SymbolicList, none_decided, sequence
 from model_check.proof.symbolic.objects import Model, contents, indexed_dict, is_value_kind
@@ -37,7 +43,7 @@ from model_check.proof.symbolic.operations import (
     is_imitation,
     is_stand_in,
 )
-from model_check.proof.symbolic.orders import require_order
+from model_check.proof.symbolic.orders import require_order, require_plain_mapping
 from model_check.proof.symbolic.ranges import SymbolicRange, range_of
 from model_check.proof.symbolic.scalars import Choice, decided, machine_integer, number, term_from
 from model_check.proof.symbolic.stand_ins import Store, Unknown
@@ -190,6 +196,8 @@ def _has_attribute(thing: Any, name: Any) -> bool:
 def _changing(function: Callable[..., Any], thing: Any, name: Any, *value: Any) -> None:
     operations.require_changeable(thing)
     name = decided(name)
+    if not value:
+        operations.losing_attribute(thing, name)
     real_call(function, operations.with_writable_attribute(thing, name), name, *value)
 
 
@@ -233,7 +241,7 @@ def _to_dict(kind: Any, values: Any = (), /, **keywords: Any) -> Any:
     is_dict = issubclass(type(values), dict) and not is_rewritten(type(values).__iter__)
     if not is_dict and type(values) is not types.MappingProxyType:
         values = RUN.models.to_dict(_pairs_in(kind, values))
-    result = real_call(kind, values, **keywords)
+    result = real_call(kind, require_plain_mapping(values), **keywords)
     return require_order(result) if kind is OrderedDict else result  # ``==`` shows its order
 
 
@@ -292,7 +300,7 @@ def _reversed(values: Any, /) -> Any:
     )
     if is_own_sequence and not hasattr(kind, "__reversed__"):
         return RUN.models.backwards_by_index(values)
-    return values.refuse() if is_stand_in(values) else real_call(reversed, values)
+    return values.refuse() if is_stand_in(values) else watched(real_call(reversed, values))
 
 
 def _hash(value: Any, /) -> int:

@@ -50,7 +50,7 @@ from model_check.proof.symbolic.operations import (
     spliced,
     wrapped,
 )
-from model_check.proof.symbolic.orders import refuse_order, require_order
+from model_check.proof.symbolic.orders import refuse_order, require_order, require_ordered_items
 from model_check.proof.symbolic.own_operators import is_of_library, special_method
 from model_check.proof.symbolic.primitives import refuse_arguments
 from model_check.proof.symbolic.refused_calls import RefusedCall, refused
@@ -318,6 +318,7 @@ def _collecting(function: Any, /, *arguments: Any, **keywords: Any) -> Any:
     """Call a constructor that may go through its arguments in C."""
     for each in arguments:
         require_restorable(require_order(each))
+        require_ordered_items(each)
     return real_call(function, *arguments, **keywords)
 
 

@@ -9,7 +9,10 @@ import dataclasses
 import operator
 import re
 import sys
+from collections.abc import MutableSet
+from collections.abc import Set as AbstractSet
 from functools import cached_property, partial
+from inspect import getattr_static
 from types import CodeType, FunctionType, MethodDescriptorType, WrapperDescriptorType
 from typing import Any
 
@@ -20,6 +23,8 @@ from model_check.proof.symbolic.own_operators import OPERATORS
 
 REWRITTEN: dict[int, CodeType] = {}
 """By id, the code of all rewritten modules, and of the functions in them."""
+_DEFINED: dict[int, Any] = {}
+"""By id, the classes that rewritten modules have defined."""
 _SPECIAL = "bool getattr getattribute hash iter len missing next"
 _OPERATORS = frozenset(
     {name for name, it in vars(operator).items() if name.startswith("__") and callable(it)}
@@ -37,13 +42,35 @@ def is_rewritten(function: Any) -> bool:
 def defined[T](kind: T) -> T:
     """The result of a ``class`` statement, with a guard for each operator that is no function.
     `calls` refuses to make an object of such a class, but a module may have made one already."""
-    for name, member in [*vars(kind).items()] if issubclass(type(kind), type) else ():
+    if issubclass(type(kind), type):
+        if not RUN.is_on:
+            _DEFINED[id(kind)] = kind
+        _guard(kind)
+    return kind
+
+
+def guard_again(names: dict[str, Any]) -> None:
+    """Guard the operators that a module, which has these globals, has assigned to any class."""
+    for value in names.values():
+        own = value if issubclass(type(value), type) else type(value)
+        if _is_users(own):  # it may have been made by a call, as of `Enum`
+            _DEFINED[id(own)] = own
+    for kind in [*_DEFINED.values()]:
+        _guard(kind)
+
+
+def _guard(kind: Any) -> None:
+    # The operators of these go through a real set within the library's code.
+    for base in (it for it in (AbstractSet, MutableSet) if type.__subclasscheck__(it, kind)):
+        for name in _OPERATORS.intersection(vars(base)):
+            if (member := getattr_static(kind, name)) is vars(base)[name] and callable(member):
+                setattr(kind, name, _Unfollowed(name, member))
+    for name, member in [*vars(kind).items()]:
         if name in _OPERATORS:
             own = member.__func__ if type(member) in (staticmethod, classmethod) else member
             is_method = type(own) in (FunctionType, MethodDescriptorType, WrapperDescriptorType)
             if callable(own) and not (is_method and (own is member or is_rewritten(own))):
                 setattr(kind, name, _Unfollowed(name, member))
-    return kind
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

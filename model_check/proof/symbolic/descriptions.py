@@ -16,6 +16,7 @@ from typing import Any
 from model_check.proof.interpreter.terms import FALSE, TRUE, ZERO, Sym, disjunction, ite, term_of
 from model_check.proof.symbolic.domains import ANYTHING, NOTHING, SCALARS, Domain, domain_of_kind
 from model_check.proof.symbolic.formulas import POSITION, at
+from model_check.proof.symbolic.surrogates import require_no_pair
 
 type Address = tuple[int, ...]
 """The way to a part of a description: the number of a part, of a part of that, and so on."""
@@ -184,6 +185,7 @@ def code_of(constant: Constant) -> int:
     """The number that stands for a constant in terms. Only strings have codes from 0 up, so that an
     unknown string is any such number."""
     if constant not in _CODES:
+        require_no_pair(constant.value)  # its code may come to stand for any text
         code = len(_CODES) if type(constant.value) is str else -1 - len(_CODES)
         _CODES[constant] = code
         _CONSTANTS[code] = constant

@@ -9,7 +9,6 @@ import ast
 import base64
 import json
 import pickle
-import re
 from collections.abc import Callable, Sized
 from dataclasses import replace
 from functools import partial
@@ -51,6 +50,7 @@ from model_check.proof.symbolic.stand_ins import (
     may_be_too_long,
     remembered,
 )
+from model_check.proof.symbolic.surrogates import require_no_pair
 from model_check.proof.symbolic.unknown_methods import call_method, codec_of, recoded
 
 JSON = Encoding("json", str)
@@ -72,7 +72,6 @@ _ENCODERS: dict[str, Callable[..., Any]] = {
     BYTES.name: str.encode,
     TEXT.name: lambda data: data.decode("latin-1"),
 }
-SURROGATE_PAIR = re.compile("[\ud800-\udbff][\udc00-\udfff]")
 _JSON_DEFAULTS = {"ensure_ascii": True, "indent": None, "separators": None}
 _JSON_SCALARS = frozenset({NoneType, str, *NUMBERS})
 
@@ -332,12 +331,6 @@ def from_json(text: Any, /, *, object_hook: Any = None) -> Any:
     return value if object_hook is None else RUN.models.with_object_hook(value, object_hook)
 
 
-def _require_no_pair(*values: object) -> None:
-    """Refuse a string with a pair of surrogates. JSON joins them, but only if it escapes them."""
-    if any(isinstance(each, str) and SURROGATE_PAIR.search(each) for each in values):
-        RUN.refuse("a pair of surrogates as JSON", "Write the character as `\\U0001f600`.")
-
-
 class _Json:
     """Describes what comes back from JSON."""
 
@@ -372,7 +365,7 @@ class _Json:
         if not (type(constant.value) in ATOMS or isinstance(constant.value, int | float | str)):
             may_be_list = isinstance(constant.value, Sized) or not is_constant(constant.value)
             self._fail(type(constant.value).__name__, is_there and not may_be_list)
-        _require_no_pair(constant.value)
+        require_no_pair(constant.value)
         try:
             return Constant(json.loads(json.dumps(constant.value)))
         except TypeError:
@@ -419,7 +412,7 @@ class _Json:
             parts = tuple(self.of(each, is_there=is_whole) for each in value.parts)
             return Compound(AnyOrder if kind is AnyOrder else list, (), parts)
         places = {key: place for place, key in enumerate(value.keys) if type(key) is not Attribute}
-        _require_no_pair(*places)
+        require_no_pair(*places)
         try:
             named = json.loads(json.dumps(places, sort_keys=self._sorts_keys))
         except TypeError:

@@ -204,7 +204,8 @@ class ExpressionRewriter:
     def _attribute(self, node: ast.Attribute) -> ast.expr:
         value = self.visit(node.value)
         if not isinstance(node.ctx, ast.Load):
-            owner = hook("with_writable_attribute", value, ast.Constant(node.attr))
+            name = "losing_attribute" if type(node.ctx) is ast.Del else "with_writable_attribute"
+            owner = hook(name, value, ast.Constant(node.attr))
             return ast.Attribute(owner, node.attr, node.ctx)
         if node.attr == "__dict__":
             return hook("attributes", value)
@@ -219,7 +220,8 @@ class ExpressionRewriter:
         value, key = self.visit(node.value), self.visit(node.slice)
         if isinstance(node.ctx, ast.Load):
             return hook("item", value, key)
-        return ast.Subscript(hook("writable", value), key, node.ctx)
+        name = "losing_item" if type(node.ctx) is ast.Del else "writable"
+        return ast.Subscript(hook(name, value), key, node.ctx)
 
     def _slice(self, node: ast.Slice) -> ast.expr:
         parts = (each or ast.Constant(None) for each in (node.lower, node.upper, node.step))
@@ -237,7 +239,19 @@ class ExpressionRewriter:
     def _binop(self, node: ast.BinOp) -> ast.expr:
         if isinstance(node.op, ast.Mod):
             return hook("modulo", self.visit(node.left), self.visit(node.right))
+        if isinstance(node.op, ast.BitOr):
+            return hook("union", self.visit(node.left), self.visit(node.right))
         return mapped(node, self.visit)
+
+    def _keyword(self, node: ast.keyword) -> ast.keyword:
+        value = self.visit(node.value)
+        return ast.keyword(node.arg, value if node.arg else hook("require_plain_mapping", value))
+
+    def _dict(self, node: ast.Dict) -> ast.expr:
+        new = mapped(node, self.visit)
+        items = zip(new.keys, new.values, strict=True)
+        values = [it if key else hook("require_plain_mapping", it) for key, it in items]
+        return ast.Dict(new.keys, values)
 
     def _joinedstr(self, node: ast.JoinedStr) -> ast.expr:
         parts = []

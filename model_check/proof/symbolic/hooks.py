@@ -17,7 +17,7 @@ from model_check.proof.symbolic.calls import (
     require_followed,
 )
 from model_check.proof.symbolic.class_patterns import require_plain_patterns
-from model_check.proof.symbolic.classes import defined, is_rewritten, prepare_class
+from model_check.proof.symbolic.classes import defined, guard_again, is_rewritten, prepare_class
 from model_check.proof.symbolic.descriptions import ATOMS
 from model_check.proof.symbolic.execution import MOST_STATEMENTS, RUN
 from model_check.proof.symbolic.handlers import (
@@ -36,6 +36,7 @@ from model_check.proof.symbolic.iteration import (
     Generated,
     Producer,
     as_generated,
+    checked,
     each,
     opened,
     repeat,
@@ -49,12 +50,15 @@ from model_check.proof.symbolic.operations import (
     in_place,
     is_in,
     item,
+    losing_attribute,
+    losing_item,
     new_set,
     spliced,
+    union,
     with_writable_attribute,
     writable,
 )
-from model_check.proof.symbolic.orders import require_order
+from model_check.proof.symbolic.orders import container_of, require_order, require_plain_mapping
 from model_check.proof.symbolic.paths import Place
 from model_check.proof.symbolic.patterns import (
     Counted,
@@ -96,6 +100,8 @@ __all__ = [
     "in_place",
     "is_in",
     "item",
+    "losing_attribute",
+    "losing_item",
     "modulo",
     "new_set",
     "noted",
@@ -105,9 +111,11 @@ __all__ = [
     "repeat",
     "require_context_manager",
     "require_followed",
+    "require_plain_mapping",
     "require_plain_patterns",
     "sequence",
     "spliced",
+    "union",
     "unpacked",
     "with_ordered_parts",
     "with_writable_attribute",
@@ -177,7 +185,8 @@ def shown_now(field: tuple[Any, str, Any]) -> tuple[Any, str, Any]:
 def native(iterable: Any) -> Any:
     """The iterable of a loop that Python runs itself."""
     require_restorable(iterable)
-    return as_generated(require_order(iterable))
+    is_hashed = issubclass(type(container_of(require_order(iterable))), dict | set)
+    return checked(iterable) if is_hashed else as_generated(iterable)
 
 
 def change_variable(closure: FunctionType) -> None:
@@ -217,6 +226,7 @@ def unsupported(what: str, remedy: str) -> None:
 
 def loaded(names: dict[str, Any]) -> None:
     """Prepare the classes of a module that has run."""
+    guard_again(names)
     for value in [*names.values()]:
         is_own = isinstance(value, type) and value.__module__ == names.get("__name__")
         # The answer is not cached yet, since a later module may still change the class.

@@ -13,13 +13,13 @@ from types import FunctionType, GeneratorType
 from typing import Any, NoReturn
 
 from model_check.proof.interpreter.terms import Sym
-from model_check.proof.symbolic.assembly import refills_behind
-from model_check.proof.symbolic.branches import Signal, Snapshot, reading_only, with_merged_paths
+from model_check.proof.symbolic.branches import Signal, Snapshot, with_merged_paths
 from model_check.proof.symbolic.descriptions import AnyOrder, Rows
 from model_check.proof.symbolic.encodings import Encoded
 from model_check.proof.symbolic.errors import deliberate, real_call
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.heap import element_of
+from model_check.proof.symbolic.key_changes import note_reader, reading, require_its_place
 from model_check.proof.symbolic.lists import SymbolicList
 from model_check.proof.symbolic.loops import run_loop
 from model_check.proof.symbolic.orders import (
@@ -101,11 +101,12 @@ class Generated:
 
     def _read_ahead(self) -> tuple[Snapshot, list[Any]]:
         producer = self.producer
-        reachable = Snapshot(producer).objects
+        snapshot = Snapshot(producer)
+        reachable = snapshot.objects
         unfinished = [it for it in reachable if type(it) is Generated and not it.is_exhausted]
         _ADVANCED.append([])
         try:
-            with reading_only(each for each in reachable if type(each) is not Generated):
+            with snapshot.only_read(but=Generated):
                 elements = [*RUN.models.to_list(self)]
         except Exception:
             _refuse_reading_ahead()
@@ -161,15 +162,22 @@ def require_restorable(iterator: object) -> None:
             RUN.refuse("an iterator that is advanced within a loop", "Use a list and an index.")
         for advanced in _ADVANCED:
             advanced.append(iterator)
-        _require_its_place(iterator)
+        require_its_place(iterator)
 
 
-def _require_its_place(iterator: object) -> None:
-    """Refuse an iterator whose container was filled anew, as to undo the change of another path."""
-    if type(iterator).__module__ in ("builtins", "collections"):
-        refills = refills_behind(iterator)
-        if RUN.answers.setdefault(("refills", iterator), refills) != refills:
-            RUN.refuse("a change of a container within a loop over it", "Loop over a copy.")
+def watched(iterator: Any) -> Any:
+    """A new real iterator, whose container must keep its keys from now on."""
+    note_reader(container_of(iterator), iterator)
+    require_its_place(iterator)
+    return iterator
+
+
+def checked(iterable: Any) -> Iterator[Any]:
+    """The elements of a dict, a set, or a view or an iterator of one, for a native loop."""
+    iterator = watched(iter(iterable))
+    for element in iterator:
+        yield element
+        require_its_place(iterator)
 
 
 def opened(iterable: Any) -> Any:
@@ -188,7 +196,7 @@ def opened(iterable: Any) -> Any:
     if issubclass(kind, StandIn | Generated | RUN.models.Count) or kind in _READ_BY_POSITION:
         return iterable
     if type(getattr(kind, "__iter__", None)) is not FunctionType:
-        return real_call(iter, iterable)
+        return watched(real_call(iter, iterable))
     iterator = _own_iterator(iterable)
     return iterator if type(iterator) is Generated else Generated(partial(_each_known, iterator))
 
@@ -255,22 +263,12 @@ def _each_known(iterator: Iterator[Any], body: Body) -> Any:
     require_order(iterator)
     loop = _KnownLoop(body)
     require_restorable(iterator)
-    container = container_of(iterator)
-    keys = _keys_of(container)
-    while (element := real_call(next, iterator, Signal.DONE)) is not Signal.DONE:
-        if (signal := loop.iterate(element)) is not None:
-            return signal
-        _require_its_place(iterator)
-        # Python notices another size. Otherwise, it goes on by the history of the hash table.
-        if keys and len(now := _keys_of(container)) == len(keys) and now != keys:
-            RUN.refuse("a change of a dict's keys within a loop over it", "Loop over a copy.")
+    with reading(container_of(iterator), iterator):
+        while (element := real_call(next, iterator, Signal.DONE)) is not Signal.DONE:
+            if (signal := loop.iterate(element)) is not None:
+                return signal
+            require_its_place(iterator)
     return None
-
-
-def _keys_of(container: Any) -> list[Any]:
-    if issubclass(type(container), dict):
-        return [*dict.keys(container)]
-    return [*container] if type(container) is set else []
 
 
 class _KnownLoop:

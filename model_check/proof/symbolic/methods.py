@@ -21,9 +21,10 @@ from typing import Any
 from model_check.proof.symbolic.errors import deliberate, real_call
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.iteration import Generated, as_generated, require_restorable
+from model_check.proof.symbolic.key_changes import note_removal, noting_removals
 from model_check.proof.symbolic.keys import MISSING, is_known_key, key_among
 from model_check.proof.symbolic.operations import require_changeable, wrapped
-from model_check.proof.symbolic.orders import require_order
+from model_check.proof.symbolic.orders import require_order, require_ordered_items
 from model_check.proof.symbolic.scalars import Choice
 from model_check.proof.symbolic.stand_ins import MUTATING_METHODS, ListStore
 from model_check.proof.symbolic.subsets import real
@@ -103,8 +104,17 @@ def on_container(function: Any, owner: Any, /, *arguments: Any, **keywords: Any)
         given[0] = key_among(owner, given[0])
         if given[0] is MISSING and name == "pop" and len(given) == 1:
             raise deliberate(KeyError(arguments[0]))
-    result = real_call(function, owner, *given, **keywords)
+    result = _call(function, owner, *given, **keywords)
     return wrapped(result) if name == "copy" else result
+
+
+def _call(method: Any, /, *arguments: Any, **keywords: Any) -> Any:
+    if method.__name__ not in MUTATING_METHODS or not arguments:
+        return real_call(method, *arguments, **keywords)
+    if method.__name__ == "move_to_end":
+        note_removal(arguments[0])
+    with noting_removals(arguments[0]):
+        return real_call(method, *arguments, **keywords)
 
 
 def _require_order(name: str, owner: Any, arguments: list[Any]) -> None:
@@ -116,6 +126,8 @@ def _require_order(name: str, owner: Any, arguments: list[Any]) -> None:
     is_mapping = issubclass(type(own), Mapping)
     if name in ("_make", "extend") or (is_mapping and name in ("__init__", "update", "subtract")):
         for each in arguments:
+            if is_mapping:
+                require_ordered_items(each)
             keeps_marks = is_mapping and not issubclass(type(own), OrderedDict)
             if not (keeps_marks and issubclass(type(each), dict)):
                 require_order(each)
@@ -148,7 +160,7 @@ def natively(function: Any, /, *arguments: Any, **keywords: Any) -> Any:
         require_restorable(each)
     if given:
         _require_order(function.__name__, given[0], given[1:])
-    result = real_call(function, *given, **keywords)
+    result = _call(function, *given, **keywords)
     return wrapped(result) if function.__name__ == "most_common" else result
 
 

@@ -36,6 +36,7 @@ from model_check.proof.symbolic.domains import (
 )
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.growth import weights
+from model_check.proof.symbolic.surrogates import require_no_pair
 
 _MOST_COMPARED = 16
 
@@ -101,6 +102,7 @@ def opaque_of(value: Description) -> Opaque:
 def _of_key(key: object) -> Domain:
     if type(key) is tuple:
         return domain_of_data([*map(_of_key, key)])
+    require_no_pair(key)
     return domain_of_constant(key)
 
 
@@ -127,6 +129,7 @@ def domain_of(value: Description) -> Domain:
     """A domain that has each value with this description."""
     match value:
         case Constant():
+            require_no_pair(value.value)
             return domain_of_constant(value.value)
         case Integer():
             return domain_of_term(value.term)

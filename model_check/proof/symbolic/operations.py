@@ -21,6 +21,7 @@ from model_check.proof.symbolic.errors import deliberate, has_real_attribute, re
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.heap import is_constant
 from model_check.proof.symbolic.iteration import Generated, as_generated, require_restorable
+from model_check.proof.symbolic.key_changes import note_removal
 from model_check.proof.symbolic.keys import (
     MISSING,
     is_known_key,
@@ -30,7 +31,12 @@ from model_check.proof.symbolic.keys import (
 )
 from model_check.proof.symbolic.lists import SymbolicList, plain_slice
 from model_check.proof.symbolic.objects import CONSTRUCTORS, Model, is_transparent, is_value_kind
-from model_check.proof.symbolic.orders import container_of, require_order
+from model_check.proof.symbolic.orders import (
+    container_of,
+    require_order,
+    require_ordered_items,
+    require_plain_mapping,
+)
 from model_check.proof.symbolic.ranges import SymbolicRange, as_symbolic
 from model_check.proof.symbolic.scalars import Choice, Number, decided, machine_integer, number
 from model_check.proof.symbolic.stand_ins import StandIn, Store, Unknown
@@ -238,6 +244,31 @@ def with_writable_attribute(thing: Any, name: str = "") -> Any:
     return writable(thing)
 
 
+def losing_item(thing: Any) -> Any:
+    """An object whose item is about to be deleted."""
+    if issubclass(type(thing), dict):
+        note_removal(thing)
+    return writable(thing)
+
+
+def losing_attribute(thing: Any, name: str) -> Any:
+    """An object whose attribute is about to be deleted."""
+    thing = with_writable_attribute(thing, name)
+    if type(thing).__dictoffset__:
+        note_removal(object.__getattribute__(thing, "__dict__"))
+    return thing
+
+
+def union(left: Any, right: Any) -> Any:
+    """The operator ``|``."""
+    for each in (left, right):
+        if issubclass(type(each), dict | MappingProxyType):
+            require_plain_mapping(each)
+    result = real_call(operator.or_, left, right)
+    # ``==`` shows the order of an `OrderedDict`.
+    return require_order(result) if issubclass(type(result), OrderedDict) else result
+
+
 def in_place(name: str, target: Any, value: Any) -> Any:
     """An augmented assignment, such as ``+=`` for ``iadd``."""
     if not is_stand_in(target) and isinstance(target, (*CONTAINERS, bytearray)):
@@ -247,6 +278,8 @@ def in_place(name: str, target: Any, value: Any) -> Any:
         looks_for_items = isinstance(target, Counter | OrderedDict) and is_stand_in(value)
         if looks_for_items or type(value) in (Choice, Unknown, UnknownContainer):
             value.refuse()
+        if isinstance(target, dict):
+            require_ordered_items(value)
         keeps_marks = isinstance(value, dict) and name == "ior"
         if not (isinstance(target, set) or keeps_marks) or isinstance(target, OrderedDict):
             require_order(value)
@@ -256,6 +289,8 @@ def in_place(name: str, target: Any, value: Any) -> Any:
         writable(target)
     if name == "imod" and type(target) is str:
         return RUN.models.remainder(target, value)
+    if issubclass(type(target), set | Counter):
+        note_removal(target)
     result = real_call(getattr(operator, name), target, value)
     if type(target) in CONTAINERS and result is not target:  # an alias would miss the change
         RUN.refuse("this augmented assignment", "Call a method, such as `update` or `extend`.")

@@ -14,11 +14,13 @@ from collections import OrderedDict
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import partial
+from inspect import getattr_static
 from itertools import combinations, dropwhile
 from types import MappingProxyType
 from typing import Any, NoReturn
 
 from model_check.proof.interpreter.terms import FALSE, TRUE, Sym, conjunction, disjunction, term_of
+from model_check.proof.symbolic.assembly import REFILLS
 from model_check.proof.symbolic.branches import Outcome, Snapshot, chosen, with_merged_paths
 from model_check.proof.symbolic.descriptions import (
     AnyOrder,
@@ -29,6 +31,7 @@ from model_check.proof.symbolic.descriptions import (
     within_description,
 )
 from model_check.proof.symbolic.execution import RUN
+from model_check.proof.symbolic.key_changes import reading, refuse_change
 from model_check.proof.symbolic.sameness import are_same
 from model_check.proof.symbolic.scalars import decided
 from model_check.proof.symbolic.stand_ins import ListStore
@@ -37,7 +40,11 @@ MOST_MEMBERS = 7
 """The orders of a larger set are not compared, as that takes exponential time."""
 _VIEWS: tuple[type, ...] = (type({}.keys()), type({}.values()), type({}.items()), MappingProxyType)
 _EMPTY: tuple[Any, ...] = (set(), {}, {}.values(), {}.items())
-_ITERATORS = tuple(type(iter(each)) for each in _EMPTY)
+_ITERATORS = (
+    *(type(iter(each)) for each in _EMPTY),
+    *(type(reversed(each)) for each in _EMPTY[1:]),
+    type(iter(OrderedDict())),
+)
 
 
 @dataclass(slots=True)
@@ -114,6 +121,28 @@ def require_order[T](value: T) -> T:
     return value
 
 
+def require_plain_mapping[T](value: T) -> T:
+    """A value that Python is about to copy into a dict by itself. For any mapping but a dict, it
+    would go through the result of ``keys``, which may be a set."""
+    if type(value) is dict:
+        return value
+    own = container_of(value) if type(value) is MappingProxyType else value
+    kind: Any = type(own)
+    is_dict = kind is OrderedDict or (issubclass(kind, dict) and kind.__iter__ is dict.__iter__)
+    may_have_keys = hasattr(kind, "__getattr__") or getattr_static(own, "keys", None) is not None
+    if may_have_keys and not (is_dict or kind.__module__.startswith(f"{__package__}.")):
+        RUN.refuse(f"a {kind.__qualname__} in place of a dict", "Pass `dict(...)` of its items.")
+    return value
+
+
+def require_ordered_items(value: Any) -> None:
+    """`require_plain_mapping` for a value that may also be a sequence of pairs."""
+    pairs = value.parts if issubclass(type(value), ListStore) else require_plain_mapping(value)
+    if type(pairs) in (list, tuple, set, frozenset):
+        for each in pairs:
+            require_order(each)
+
+
 def has_order(value: Description) -> bool:
     """Whether a description tells the order of all containers within it."""
     return all(map(_has_own_order, within_description(value)))
@@ -146,9 +175,12 @@ def each_member(value: Any, body: Callable[[Any], Any]) -> Any:
     keys = [*container]
 
     def iteration(position: int) -> Any:
-        signal = body([*value][position] if is_dict else members[position])  # it may have changed
-        if signal is None and ([*container] != keys if is_dict else container != {*keys}):
-            RUN.refuse("a change of a container within a loop over it", "Loop over a copy.")
+        refills = REFILLS[id(container)]
+        with reading(container, iter(container)):
+            signal = body([*value][position] if is_dict else members[position])  # it may be new
+        is_changed = [*container] != keys if is_dict else container != {*keys}
+        if signal is None and (is_changed or REFILLS[id(container)] != refills):
+            refuse_change()
         return signal
 
     return each_in_any_order(range(len(members)), iteration)

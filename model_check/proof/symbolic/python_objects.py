@@ -63,6 +63,7 @@ class Lock(Model, real=threading.Lock):
         return not self._holds
 
     # Together these two change nothing, so they are allowed where a server may only be read.
+    # `Snapshot.only_read` refuses one without the other.
 
     def __enter__(self) -> bool:
         if not self._is_free():

@@ -14,6 +14,7 @@ from typing import Any
 from model_check.proof.interpreter.terms import FALSE, TRUE, disjunction, indicator, weighted_sum
 from model_check.proof.symbolic.errors import deliberate, real_call
 from model_check.proof.symbolic.execution import RUN
+from model_check.proof.symbolic.key_changes import note_removal
 from model_check.proof.symbolic.lists import SymbolicList
 from model_check.proof.symbolic.orders import require_order
 from model_check.proof.symbolic.own_operators import ORDERINGS, require_plain_operators
@@ -130,7 +131,10 @@ class SymbolicSubset(SubsetStore, made_as="subset"):
             self.is_sorted = False
 
     def __delitem__(self, value: Any) -> None:
-        real_call(operator.delitem, self._writable(), value)
+        own = self._writable()
+        if self.kind is dict:
+            note_removal(own)
+        real_call(operator.delitem, own, value)
 
     def _writable(self) -> Any:
         """The real container, which may have been frozen on its own."""
@@ -206,6 +210,8 @@ class SymbolicSubset(SubsetStore, made_as="subset"):
             if self.kind is dict and not isinstance(operand, dict):
                 self.refuse()  # Python would go through any iterable of pairs
             own = self._writable()
+            if self.kind is set:
+                note_removal(own)
             if real_call(getattr(operator, f"__i{name}__"), own, operand) is not own:
                 self.refuse()  # an alias would miss the change
         return self

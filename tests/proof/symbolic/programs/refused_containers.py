@@ -1,8 +1,11 @@
 """Uses of containers for which a model might differ from Python. See `refused`."""
 
 import bisect
+import collections.abc
+import enum
 import itertools
 import math
+import threading
 import types
 from collections import deque
 from collections.abc import Iterator
@@ -177,3 +180,105 @@ def sum_of_chosen_floats(vote: int | None) -> object:
 
 def field_with_a_descriptor(a: int) -> object:
     return asdict(_Doubled(a))  # refused
+
+
+class _Profiles:
+    def keys(self):
+        return {"strict", "lax"}
+
+    def __getitem__(self, name):
+        return name
+
+
+class _ProfileDict(_Profiles, dict):
+    def __iter__(self):
+        return iter(())
+
+
+class _Members(collections.abc.Set):
+    def __init__(self, values=()):
+        self.values = [*values]
+
+    def __contains__(self, value):
+        return value in self.values
+
+    def __iter__(self):
+        return iter(self.values)
+
+    def __len__(self):
+        return len(self.values)
+
+
+class _Patched(enum.Enum):
+    ONLY = 1
+
+
+_Patched.__getitem__ = staticmethod(type)
+_MEMBERS = _Members()
+
+
+def keys_from_a_set_in_a_display(a):
+    return [*{**_Profiles()}]  # refused
+
+
+def keys_from_a_set_as_keywords(a):
+    return [*dict(**_Profiles())]  # refused
+
+
+def keys_from_a_set_in_an_update(a):
+    {}.update(_Profiles())  # refused
+
+
+def keys_from_a_set_in_a_union(a):
+    return [*({} | _ProfileDict())]  # refused
+
+
+def set_as_a_pair_in_an_update(a):
+    {}.update([{"key", "value"}])  # refused
+
+
+def ordered_union_with_keys_from_a_set(a):
+    return collections.OrderedDict() | dict.fromkeys({"north", "south"})  # refused
+
+
+def operator_of_an_abstract_set(a):
+    return _MEMBERS | {"x", "y"}  # refused
+
+
+def operator_that_is_assigned_later(a):
+    return _Patched.ONLY[a]  # refused
+
+
+def next_after_a_key_has_moved(a):
+    recent = {"a": 0, "b": 0}
+    keys = iter(recent)
+    recent["a"] = recent.pop("a")
+    return next(keys)  # refused
+
+
+def next_backwards_after_a_key_has_moved(a):
+    recent = {"a": 0, "b": 0}
+    keys = reversed(recent)
+    recent["a"] = recent.pop("a")
+    return next(keys)  # refused
+
+
+def last_key_put_back_within_a_loop(a):
+    recent = {"a": 0, "b": 0}
+    return [recent.setdefault("b", recent.pop("b")) for _ in recent]  # refused
+
+
+def pair_of_surrogates_that_is_no_longer_followed(a):
+    return collections.deque(["\ud83d\ude00"], maxlen=2)  # refused
+
+
+class _Locking:
+    def __init__(self):
+        self.lock = threading.Lock()
+
+    def __repr__(self):
+        return str(self.lock.__enter__())  # refused
+
+
+def lock_that_is_taken_while_shown(a):
+    return repr(_Locking())  # refused
