@@ -40,7 +40,7 @@ MOST_MEMBERS = 7
 """The orders of a larger set are not compared, as that takes exponential time."""
 _VIEWS: tuple[type, ...] = (type({}.keys()), type({}.values()), type({}.items()), MappingProxyType)
 _EMPTY: tuple[Any, ...] = (set(), {}, {}.values(), {}.items())
-_ITERATORS = (
+_ITERATORS: tuple[type, ...] = (
     *(type(iter(each)) for each in _EMPTY),
     *(type(reversed(each)) for each in _EMPTY[1:]),
     type(iter(OrderedDict())),
