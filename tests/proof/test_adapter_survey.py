@@ -34,7 +34,7 @@ REFUSED = {
         BATCH: "BATCH = 16 - ([each for each in {*map(str, range(99))}][0] == '7')\n"
     },
     "not the same in every process (tinyraft.BATCH)": {
-        BATCH: "BATCH = int(set.__iter__({*'12345'}).__next__())\n"
+        BATCH: "BATCH = int(next(map(next, map(iter, map(set, ['12345'])))))\n"
     },
     "a file that is looked for": {BATCH: "import os\nBATCH = 16 - os.path.exists('fast')\n"},
     "depends on the servers that were made before": {
@@ -123,7 +123,7 @@ def test_harmless_reads_at_import_are_only_named(tmp_path):
         "import os, pathlib, sys",
         "HERE = pathlib.Path(__file__).resolve().parent",
         "(HERE / 'logs').mkdir(exist_ok=True)",
-        "NAMES = sorted(each.upper() for each in {'a', 'b'}), [*{1, 2}], [*sorted({'a', 'b'})]",
+        "NAMES = len({'a', 'b'}), [*{1, 2}], [*sorted({'a', 'b'})]",
         "import argparse, logging, time",
         "argparse.ArgumentParser().parse_args()",
         "logging.Formatter.converter = time.gmtime",

@@ -6,6 +6,7 @@ together give an inductive invariant, and under it each path must obey the guard
 - `prove` is the entry, and `result` has what it returns.
 - `loading` runs the adapter's script up to `serve`. `steps` takes one step of a server, and `views`
   reads what the adapter reports as terms. `names` knows what the code calls the servers.
+- `machine_facts` finds the lines that read data such as `time.timezone`.
 - `import_reads`, `constants`, `serving`, `host_calls` and `plain_data` refuse an adapter whose own
   process would run otherwise. `survey` finds such obstacles before the proof.
 - `sampling` takes runs of `random_events`, from which `layout` learns which fields vary. `shapes`

@@ -8,7 +8,9 @@ what the proof is about. A call in C that is not listed as pure or as an input c
 
 import ast
 import os
+import re
 import sys
+import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
 from functools import cache, partial
@@ -27,10 +29,13 @@ from types import (
 )
 from typing import Any
 
+from model_check.proof.adapter.machine_facts import lines_with_facts
 from model_check.proof.symbolic.environment import Source
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.hooks import loaded
-from model_check.proof.symbolic.import_orders import LISTENERS
+from model_check.proof.symbolic.import_orders import LISTENERS, shows_order
+from model_check.proof.symbolic.loggers import only_writes
+from model_check.proof.symbolic.own_hashes import lines_that_name_hash, only_hashes
 from model_check.proof.symbolic.paths import Place
 from raft_ref.entry.definitions import is_library
 
@@ -43,10 +48,11 @@ _CLOCKS = frozenset(
 )
 _DATES = ("localtime", "gmtime", "strftime", "ctime", "datetime.now", "datetime.utcnow")
 _HASHES = ("hash", "id", *(f"{it}.__hash__" for it in ("object", "str", "bytes", "tuple")))
+_HASH = "a hash or an address that is taken"
 _VARYING = {
     **dict.fromkeys((*_CLOCKS, *_DATES, "datetime.today", "date.today"), "a time that is read"),
     **dict.fromkeys(("getpid", "getppid", "get_native_id"), "an id of a process that is read"),
-    **dict.fromkeys(_HASHES, "a hash or an address that is taken"),
+    **dict.fromkeys(_HASHES, _HASH),
 }
 """By the name of a function in C, the words for its result."""
 _ONLY_SHOW = frozenset(
@@ -69,9 +75,9 @@ _PURE_FUNCTIONS = frozenset(
     str.split(
         "fspath _path_normpath _path_splitroot_ex intern exit exc_info exception _getframe "
         "_getframemodulename getrecursionlimit setrecursionlimit getfilesystemencoding "
-        "allocate_lock lock RLock get_ident sleep Random text_encoding StringIO BytesIO ref "
+        "allocate_lock lock RLock get_ident sleep Random text_encoding StringIO BytesIO "
         "proxy warn _filters_mutated _filters_mutated_lock_held _acquire_lock _release_lock "
-        "register"
+        "register ReferenceType _clear_type_descriptors _local"
     )
 )
 """Further such functions and classes in C, with all methods of the classes."""
@@ -87,13 +93,12 @@ _OF_OPEN_FILES = str.split(
 _WITH_OWN_FILES = frozenset({"realpath", "_joinrealpath", "makedirs", "mkdir", "translation"})
 """The library's functions that look at files only to give a full name, to make a folder, or to
 translate the messages of `argparse`."""
-_ABOUT_THE_MACHINE = frozenset(
-    str.split(
-        "os.name os.sep sys.byteorder sys.flags sys.hexversion sys.implementation sys.platform "
-        "sys.version sys.version_info"
-    )
+_BY_THE_TIME_ZONE = str.split(
+    "date.fromtimestamp date.strftime datetime.astimezone datetime.fromtimestamp datetime.timestamp"
 )
-"""The inputs that are read without a call."""
+_OF_THREADS = (
+    *(threading.current_thread, threading.enumerate, threading.get_ident, threading.main_thread),
+)
 _INPUTS = {
     **dict.fromkeys((*_OF_FILES, *_OF_OPEN_FILES, "getcwd", "mkdir"), "the file"),
     **dict.fromkeys(
@@ -105,13 +110,19 @@ _INPUTS = {
     ),
 }
 """By the name of a function or a class in C, the words for what it reads."""
-_FOR_THEIR_OWN_SAKE = frozenset(
+_WITH_OWN_HASHES = frozenset(
     str.split(
-        "abc annotationlib collections copy dataclasses enum functools inspect logging re "
-        "threading typing warnings"
+        "abc annotationlib collections copy dataclasses enum functools inspect re reprlib typing"
     )
 )
-"""The modules that take an address or read the time, and do not return it. A thread is refused
+"""The modules that take a hash or an address only to look something up."""
+_WITHOUT_RESULT = re.compile(
+    r"logging\.(\w+\.)?(basicConfig|getLogger|getChild|dictConfig|(add|remove)Handler|setLevel"
+    r"|debug|info|warning|error|exception|critical|log)"
+    r"|logging\.\w*(Handler|Formatter)\.__init__|(_py_)?warnings\.(warn|filterwarnings|simplefilter)"
+    r"|threading\.(Condition|Event|Thread|Timer)\.(__init__|start)"
+)
+"""Matches the functions that may read the time or an id, and do not return it. A thread is refused
 when the adapter serves."""
 _OWN_PACKAGES = ("model_check", "raft_ref")
 _FOR_TESTS = frozenset({"pytest", "_pytest", "hypothesis"})
@@ -126,6 +137,8 @@ class ImportReads:
         self._modules: dict[str, str] = {}
         """The name of the module in each file that has a varying read."""
         self._inputs: dict[str, None] = {}
+        self._records: dict[Place, str] = {}
+        """The calls of a logger whose record, with its time, the user's code may see."""
         self.is_on = True
 
     @contextmanager
@@ -156,6 +169,10 @@ class ImportReads:
         if code.co_qualname.startswith("_Environ."):
             self._note_input(_caller(frame), "the environment variables")
             return None
+        if module == "logging" and code.co_qualname == "Filterer.filter":
+            self._note_record(frame)
+        if _tells_the_process(function) and _is_users(frame):
+            self._note_varying(frame, "a hash or an id of a thread that is read")
         # These call their first argument from C, where there is no event.
         is_passed_on = any(function is each for each in (map, filter, iter, starmap, call))
         for each in (function, first) if is_passed_on and callable(first) else (function,):
@@ -169,22 +186,36 @@ class ImportReads:
         owner = name.partition(".")[0]
         is_pure = module.lstrip("_") in _PURE_MODULES or owner in _PURE_FUNCTIONS
         is_listed = name in _VARYING or name in _DRAWS or name in _IMPURE or owner in _INPUTS
-        if (is_pure and not is_listed) or (user := _caller(frame)) is None:
+        if name in _BY_THE_TIME_ZONE:
+            self._note_input(_caller(frame), "the fact about the machine")
+        if (is_pure and not is_listed) or (user := _caller(frame, name in _HASHES)) is None:
             return
         file = user.f_code.co_filename
         if owner in _OF_FILES and not (is_library(file) or _is_incidental(frame, user)):
             self._note_varying(user, "a file that is looked for or read")
         elif owner in _INPUTS:
             self._note_input(user, _INPUTS[owner])
-        elif name in _HASHES and (user.f_code.co_name == "__hash__" or is_library(file)):
+        elif name in _HASHES and (is_library(file) or _is_for_a_lookup(frame)):
             return
         else:
             words = "a random number that is drawn" if name in _DRAWS else _VARYING.get(name)
             self._note_varying(user, words or f"a call of `{module}.{name}`")
 
-    def _note_order(self, frame: FrameType) -> None:
-        if self.is_on and _caller(frame) is frame and not is_library(frame.f_code.co_filename):
-            self._note_varying(frame, "the order of a set that is used")
+    def _note_order(self, frame: FrameType, value: object, use: str) -> None:
+        if not self.is_on or type(value) in (int, str):
+            return
+        self.is_on = False  # the calls that follow are the prover's own
+        try:
+            if _is_users(frame) and shows_order(frame, value, use):
+                self._note_varying(frame, "the order of a set that is used")
+        finally:
+            self.is_on = True
+
+    def _note_record(self, frame: FrameType) -> None:
+        if not only_writes(frame.f_locals["self"]):
+            for user in filter(_is_users, (each for each, _ in walk_stack(frame))):
+                self._records[user.f_code.co_filename, user.f_lineno] = "a record that is kept"
+                break
 
     def _note_varying(self, user: FrameType, what: str) -> None:
         self._varying[user.f_code.co_filename, user.f_lineno] = what
@@ -200,11 +231,16 @@ class ImportReads:
 
     def harmful(self) -> dict[Place, str]:
         """The words for each varying read on which a step may depend."""
-        return {
-            place: f"{what} at import"
+        reads = {
+            place: what
             for place, what in self._varying.items()
             if not (_is_only_shown(place) or _start_time(place))
         }
+        found = {place: f"{what} at import" for place, what in (reads | self._records).items()}
+        for file in _own_files():
+            places = ((file, line) for line in lines_that_name_hash(_tree(file)))
+            found |= dict.fromkeys(places, "a use of `__hash__` by its name")
+        return found
 
     def start_times(self) -> set[str]:
         """The qualified names of the varying globals on which no step depends."""
@@ -223,18 +259,33 @@ def _is_incidental(frame: FrameType, user: FrameType) -> bool:
 
 
 def _facts_in_sources() -> Iterator[str]:
-    """Words for each place at which the user's code names one of `_ABOUT_THE_MACHINE`."""
+    """Words for each place at which the user's code names a fact about the machine."""
     for file in _own_files():
-        for node in ast.walk(_tree(file)):
-            match node:
-                case ast.Attribute(ast.Name(module), name):
-                    names = {f"{module}.{name}"}
-                case ast.ImportFrom(origin, aliases):
-                    names = {f"{origin}.{each.name}" for each in aliases}
-                case _:
-                    continue
-            if not names.isdisjoint(_ABOUT_THE_MACHINE):
-                yield _input_at(file, node.lineno, "the fact about the machine")
+        for line in lines_with_facts(_tree(file), _PURE_MODULES):
+            yield _input_at(file, line, "the fact about the machine")
+
+
+def _tells_the_process(function: Any) -> bool:
+    """Whether a function gives a thread, or is a ``__hash__`` in Python under any name."""
+    own = function.__func__ if type(function) is MethodType else function
+    is_hash = type(own) is FunctionType and own.__code__.co_name == "__hash__"
+    return is_hash or any(own is each for each in _OF_THREADS)
+
+
+def _is_for_a_lookup(frame: FrameType) -> bool:
+    """Whether a frame runs a ``__hash__`` that only returns a hash, such as a dataclass's."""
+    code = frame.f_code
+    is_generated = (code.co_filename, code.co_name) == ("<string>", "__hash__")
+    return is_generated or (code.co_filename in RUN.files and only_hashes(code))
+
+
+def _is_users(frame: FrameType) -> bool:
+    """Whether a frame runs the user's own code, and not that of an installed package."""
+    file = frame.f_code.co_filename
+    return file in RUN.files and not _is_installed(file) and _caller(frame) is frame
+
+
+_is_installed = cache(is_library)
 
 
 def _origin(function: Any) -> tuple[str, str] | None:
@@ -264,9 +315,9 @@ def _is_made_in_c(kind: type) -> bool:
     return not {BuiltinFunctionType, WrapperDescriptorType}.isdisjoint(makers)
 
 
-def _caller(frame: FrameType | None) -> FrameType | None:
-    """The frame of the user's code for which ``frame`` works, if it does."""
-    called = ""
+def _caller(frame: FrameType | None, is_hash: bool = False) -> FrameType | None:
+    """The frame of the user's code for which ``frame`` works, if that may get what it reads."""
+    called = function = ""
     while frame and not frame.f_code.co_filename.startswith(_IMPORTING):
         if frame.f_code is loaded.__code__:  # the prover's own work, at the end of each module
             return None
@@ -274,10 +325,12 @@ def _caller(frame: FrameType | None) -> FrameType | None:
         package = str(names.get("__package__") or names.get("__name__")).partition(".")[0]
         file = frame.f_code.co_filename
         if file in RUN.files and file not in RUN.own_files and package not in _OWN_PACKAGES:
-            return None if called in _FOR_THEIR_OWN_SAKE or _is_for_a_tool(frame) else frame
+            is_lookup = is_hash and called in _WITH_OWN_HASHES
+            is_hidden = is_lookup or _WITHOUT_RESULT.fullmatch(f"{called}.{function}")
+            return None if is_hidden or _is_for_a_tool(frame) else frame
         # `os.environ` inherits methods such as ``get``.
         called = "os" if frame.f_code.co_filename == "<frozen _collections_abc>" else package
-        frame = frame.f_back
+        function, frame = frame.f_code.co_qualname, frame.f_back
     return None
 
 

@@ -10,7 +10,7 @@ without being followed is refused.
 - `execution` explores the `paths`. `prover` decides which are possible, and `solver` finds
   examples. Both use the `instances` of quantifiers over the terms of `formulas`.
 - `errors` refuses each exception that Python itself would not raise.
-- `import_orders` notices a use of a set's order at import.
+- `import_orders` notices a use of a set's order at import, and `own_hashes` one of a text's hash.
 - `shared_state` notices a change of a global that rewritten code has missed.
 - `stand_ins` has the base of all stand-ins, and that of data whose content is not followed. The
   others are in `scalars` with its `arithmetic`, `lists`, `subsets`, `ranges`, `encodings` and

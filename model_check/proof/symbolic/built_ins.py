@@ -44,6 +44,7 @@ from model_check.proof.symbolic.operations import (
     is_stand_in,
 )
 from model_check.proof.symbolic.orders import require_order, require_plain_mapping
+from model_check.proof.symbolic.own_hashes import only_hashes
 from model_check.proof.symbolic.ranges import SymbolicRange, range_of
 from model_check.proof.symbolic.scalars import Choice, decided, machine_integer, number, term_from
 from model_check.proof.symbolic.stand_ins import Store, Unknown
@@ -307,8 +308,8 @@ def _hash(value: Any, /) -> int:
     """`hash`. That of a text differs between processes, which only a dict or a set may see."""
     value = decided(value)
     callers = (frame.f_code for frame, _ in walk_stack(None))
-    caller = next(each.co_name for each in callers if each.co_filename in RUN.files)
-    if not (is_constant(value) and (caller == "__hash__" or _has_only_integers(value))):
+    caller = next(each for each in callers if each.co_filename in RUN.files)
+    if not (is_constant(value) and (_has_only_integers(value) or only_hashes(caller))):
         RUN.refuse("`hash` of this value", "Use `random` for a timeout, or `zlib.crc32`.")
     return real_call(hash, value)
 

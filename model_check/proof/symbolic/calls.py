@@ -88,7 +88,9 @@ def _replacement(function: Any) -> Any:
     if type(own) is FunctionType:
         code = own.__code__
         if id(code) in REWRITTEN:
-            return partial(_generator, function) if PRODUCER in code.co_varnames else function
+            # Only a dict or a set may see the hash of a text.
+            own = refused(function) if code.co_name == "__hash__" else function
+            return partial(_generator, own) if PRODUCER in code.co_varnames else own
         # The methods that `environment` gives to `random.Random` draw real numbers.
         if code.co_filename.startswith(_OWN_FOLDER) and code.co_filename != environment.__file__:
             return function

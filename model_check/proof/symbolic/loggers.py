@@ -65,6 +65,12 @@ def _log(
         show_silently(value)
 
 
+def only_writes(part: Any) -> bool:
+    """Whether a logger or a handler lets no code of the user's see a record."""
+    helpers = (getattr(part, "formatter", None), getattr(part, "stream", None), *part.filters)
+    return all(each is None or type(each) in _PLAIN_PARTS for each in (part, *helpers))
+
+
 def _are_plain_options(exc_info: object, extra: Any, stack_info: object, level: object) -> bool:
     is_error = issubclass(type(exc_info), BaseException) and not has_special_methods(type(exc_info))
     return (

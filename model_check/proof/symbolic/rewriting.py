@@ -22,7 +22,7 @@ from model_check.proof.symbolic.expressions import (
     mapped,
     with_noting,
 )
-from model_check.proof.symbolic.import_orders import is_marked, mark_iterables
+from model_check.proof.symbolic.import_orders import mark_iterables, use_of
 from model_check.proof.symbolic.statements import Function, FunctionRewriter
 from model_check.proof.symbolic.variables import in_scope
 
@@ -71,7 +71,9 @@ class _Doubler:
 def _with_hooks(new: Any, source: Any) -> Any:
     """A new form of a node, with the calls by which a plain run reports its value."""
     noted = with_noting(new, source)
-    return ast.copy_location(hook("in_order", noted), source) if is_marked(source) else noted
+    if (use := use_of(source)) is None:
+        return noted
+    return ast.copy_location(hook("in_order", noted, ast.Constant(use)), source)
 
 
 def _without_declarations[N: ast.AST](node: N) -> Any:

@@ -487,3 +487,14 @@ def raising_repr_within_a_view(a):
 
 def raising_repr_within_an_exception(a):
     return f"after {ValueError(_Ratio(a))!r}"
+
+
+class _Tenant:
+    def __hash__(self) -> int:
+        return hash("main")
+
+    shard = __hash__
+
+
+def hash_under_another_name(a: int) -> object:
+    return _Tenant().shard() > a  # refused
