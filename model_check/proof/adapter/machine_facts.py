@@ -19,6 +19,8 @@ _SAME_EVERYWHERE = frozenset(
     )
 )
 """A read of `os.environ` is noted when it happens."""
+_FLAGS = ("os.O_", "signal.SIG", "socket.AF_", "socket.IPPROTO_", "socket.SO", "socket.TCP_")
+"""The arguments of system calls, which a program around the Raft names. Linux fixes them."""
 
 
 def lines_with_facts(tree: ast.Module, pure_modules: Collection[str]) -> Iterator[int]:
@@ -60,7 +62,7 @@ def _is_fact(dotted: str, pure_modules: Collection[str]) -> bool:
     value: object = sys.modules.get(first := dotted.partition(".")[0])
     if first not in sys.stdlib_module_names or value is None:
         return False
-    if dotted in _SAME_EVERYWHERE or dotted.startswith("os.environ."):
+    if dotted in _SAME_EVERYWHERE or dotted.startswith(("os.environ.", *_FLAGS)):
         return False
     for name in dotted.split(".")[1:]:
         if not isinstance(value, ModuleType) or name not in vars(value):
