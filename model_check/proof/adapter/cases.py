@@ -154,7 +154,14 @@ class Shown(NamedTuple):
 
     def renamed(self, prefix: str) -> Shown:
         """The same, with a prefix for the unknowns that its paths have made."""
-        made = [each for each in unknowns_in(self.facts) if each.name.startswith("#")]
+        terms = [self.facts]
+
+        def collect(term: Sym) -> Sym:
+            terms.append(term)
+            return term
+
+        with_view_terms(self.view, collect)
+        made = [it for term in terms for it in unknowns_in(term) if it.name.startswith("#")]
         if not made:
             return self
         new = Replacer({it: unknown(prefix + it.name, len(it.domains), it.is_bool) for it in made})

@@ -159,6 +159,11 @@ def _type(value: Any, *others: Any) -> Any:
 
 
 def _get_attribute(thing: Any, name: Any, default: Any = _NO_DEFAULT, /) -> Any:
+    return operations.uncalled(attribute_by_name(thing, name, default))
+
+
+def attribute_by_name(thing: Any, name: Any, default: Any = _NO_DEFAULT, /) -> Any:
+    """`getattr`, for a result that is only called, or dropped."""
     name = decided(name)
     if name == "__class__" and is_imitation(thing):
         return _type(thing)
@@ -185,7 +190,7 @@ def _has_attribute(thing: Any, name: Any) -> bool:
     thing = thing.decided() if type(thing) is Choice else thing
     name = decided(name)
     if not is_imitation(thing) or type(name) is not str:
-        return _get_attribute(thing, name, MISSING) is not MISSING
+        return attribute_by_name(thing, name, MISSING) is not MISSING
     if type(thing) is Generated:
         return name in ("__iter__", "__next__") or _refuse_class()
     is_found = has_member(thing.__class__, name)

@@ -48,6 +48,7 @@ from model_check.proof.symbolic.operations import (
     item,
     require_changeable,
     spliced,
+    uncalled,
     wrapped,
 )
 from model_check.proof.symbolic.orders import refuse_order, require_order, require_ordered_items
@@ -308,7 +309,9 @@ def _of_object(method: Any, owner: Any) -> Any:
         case _ if is_of_library(kind) or not is_transparent(kind):
             return refused(method)
         case _:
-            return lambda name: attributes(owner) if name == "__dict__" else real_call(method, name)
+            return lambda name: (
+                attributes(owner) if name == "__dict__" else uncalled(real_call(method, name))
+            )
 
 
 def _new(method: Any, kind: Any, /, *arguments: Any, **keywords: Any) -> Any:

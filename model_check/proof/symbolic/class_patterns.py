@@ -43,8 +43,18 @@ def _is_plain(kind: type, count: int, keywords: tuple[str, ...]) -> bool:
     names = *getattr(kind, "__match_args__", ())[:count], *keywords
     if any(name.startswith("__") for name in names) or not _tests_real_class(kind):
         return False
+    if any(_may_be_method(kind, name) for name in names):  # see `operations.uncalled`
+        return False
     is_own = not is_of_library(kind) and (is_transparent(kind) or issubclass(kind, Exception))
     return is_own or kind is SimpleNamespace or not any(map(_may_be_internal, names))
+
+
+def _may_be_method(kind: type, name: str) -> bool:
+    if name in getattr(kind, "__dataclass_fields__", ()) and not callable(getattr(kind, name, 0)):
+        return False
+    if kind is object or issubclass(kind, type) or (is_of_library(kind) and type(kind) is not type):
+        return True
+    return any(callable(getattr(each, name, None)) for each in _with_subclasses(kind))
 
 
 def _may_be_internal(name: str) -> bool:

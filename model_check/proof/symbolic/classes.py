@@ -9,7 +9,7 @@ import dataclasses
 import operator
 import re
 import sys
-from collections.abc import MutableSet
+from collections.abc import Mapping, MutableSet
 from collections.abc import Set as AbstractSet
 from functools import cached_property, partial
 from inspect import getattr_static
@@ -92,6 +92,8 @@ def prepare_class(kind: Any) -> None:
     """Redirect the calls that Python makes for a class and its bases."""
     if kind.__eq__ is object.__eq__ and _is_users(kind):
         _compare_by_identity(kind)
+    if kind.__eq__ is Mapping.__eq__ and _is_users(kind):
+        _guard_equality(kind)
     for base in kind.__mro__:
         own = vars(base)
         if is_rewritten(own.get("__len__")) and not hasattr(base, "__bool__"):
@@ -153,6 +155,18 @@ def _compare_by_identity(kind: Any) -> None:
     kind.__eq__ = equals
     if kind.__hash__ is object.__hash__:
         kind.__hash__ = hashed
+
+
+def _guard_equality(kind: Any) -> None:
+    """Refuse ``==`` on two mappings of one class. It runs the user's methods, unless they are one
+    object within a container, which the symbolic run does not know; see `reflexivity`."""
+
+    def guarded(own: object, other: object) -> Any:
+        if RUN.is_on and type(other) is type(own):
+            RUN.refuse(f"`==` on two objects of the class {kind.__qualname__}", "Compare dicts.")
+        return super(kind, own).__eq__(other)
+
+    kind.__eq__ = guarded
 
 
 def _test_by_length(kind: Any) -> None:

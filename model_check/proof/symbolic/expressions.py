@@ -82,6 +82,18 @@ def _may_have_effects(parts: list[ast.expr]) -> bool:
     return not all(isinstance(each, inert) for part in parts for each in ast.walk(part))
 
 
+def _passed_to_be_called(node: ast.Call) -> list[ast.expr]:
+    """The attributes that a call gives to a built-in function, which only calls them."""
+    match node.func:
+        case ast.Name("map" | "filter"):
+            given = node.args[:1]
+        case ast.Name("sorted" | "min" | "max"):
+            given = [each.value for each in node.keywords if each.arg == "key"]
+        case _:
+            given = []
+    return [each for each in given if isinstance(each, ast.Attribute)]
+
+
 def depth_of(target: ast.expr) -> int:
     """How many levels of a value an assignment to this target takes apart."""
     if isinstance(target, ast.Starred):
@@ -109,6 +121,8 @@ class ExpressionRewriter:
         """``double`` gives a lambda both bodies. ``function`` is a definition or a lambda."""
         self._double = double
         self._function = function
+        self._called: set[ast.expr] = set()
+        """The attributes and calls whose values are only called."""
         parameters = [*function.args.posonlyargs, *function.args.args]
         self._own_name = parameters[0].arg if parameters else None
 
@@ -177,13 +191,20 @@ class ExpressionRewriter:
         return ast.arg(node.arg)
 
     def _call(self, node: ast.Call) -> ast.expr:
+        if isinstance(node.func, ast.Attribute | ast.Call):
+            self._called.add(node.func)
+        passed = _passed_to_be_called(node)
+        self._called.update(passed)
         function = self.visit(node.func)
         is_super = is_bare_super(node) and self._own_name is not None
         is_lazy = any(type(it) is ast.GeneratorExp for it in node.args[:1])
         is_lazy = is_lazy or any(type(it.value) is ast.Lambda for it in node.keywords)
-        if isinstance(node.func, ast.Name) and (is_super or (is_lazy and is_consumer(node))):
+        if isinstance(node.func, ast.Name) and (
+            is_super or passed or (is_lazy and is_consumer(node))
+        ):
             function = hook("built_in", function, ast.Constant(node.func.id))
-        function = hook("callee", function)
+        is_getter = node in self._called and getattr(node.func, "id", None) == "getattr"
+        function = hook("getter_of_callee" if is_getter else "callee", function)
         keywords = [self.visit(each) for each in node.keywords]
         match node.args:
             case [] if is_super:  # it may now be in an inner function
@@ -213,8 +234,10 @@ class ExpressionRewriter:
             return hook("class_of", value)
         is_special = node.attr.startswith("__") and node.attr.endswith("__")
         if is_special or node.attr in names_of_stand_ins():
-            return hook("attribute", value, ast.Constant(node.attr))
-        return ast.Attribute(value, node.attr, node.ctx)
+            read = hook("attribute", value, ast.Constant(node.attr))
+        else:
+            read = ast.Attribute(value, node.attr, node.ctx)
+        return read if node in self._called else hook("uncalled", ast.copy_location(read, node))
 
     def _subscript(self, node: ast.Subscript) -> ast.expr:
         value, key = self.visit(node.value), self.visit(node.slice)

@@ -46,6 +46,7 @@ from model_check.proof.symbolic.objects import (
     parts_of_error,
 )
 from model_check.proof.symbolic.opaques import domain_of
+from model_check.proof.symbolic.reflexivity import require_reflexive
 from model_check.proof.symbolic.scalars import choice, decided, number
 from model_check.proof.symbolic.stand_ins import (
     ListStore,
@@ -149,6 +150,7 @@ class Describer:
                 "Keep only numbers, strings, containers and objects of your own classes. Let the "
                 "adapter replace files, sockets and threads by plain objects.",
             )
+        require_reflexive(found)
         self._met(thing, found.kind, address)
         keys = found.keys
         if found.kind in (set, frozenset):
@@ -204,7 +206,11 @@ def _is_plain_error(error: BaseException) -> bool:
 
 def _as_key(key: Any) -> Any:
     """A key of a dict or a member of a set, as a constant."""
-    if type(key) in _PLAIN_KEYS or id(key) in RUN.shared:
+    if type(key) in _PLAIN_KEYS:
+        return key
+    if is_value_kind(type(key)) and is_constant(key):
+        described(key)  # for its refusals, since another key with these parts may take its place
+    if id(key) in RUN.shared:
         return key
     key = decided(key)
     if not is_constant(key):

@@ -9,6 +9,7 @@ from types import FunctionType, SimpleNamespace
 from typing import Any
 
 from model_check.proof.symbolic.branches import Signal
+from model_check.proof.symbolic.built_ins import attribute_by_name
 from model_check.proof.symbolic.calls import (
     call_with_all,
     call_with_items,
@@ -54,6 +55,7 @@ from model_check.proof.symbolic.operations import (
     losing_item,
     new_set,
     spliced,
+    uncalled,
     union,
     with_writable_attribute,
     writable,
@@ -115,6 +117,7 @@ __all__ = [
     "require_plain_patterns",
     "sequence",
     "spliced",
+    "uncalled",
     "union",
     "unpacked",
     "with_ordered_parts",
@@ -168,6 +171,11 @@ def built_in(function: Any, name: str) -> Any:
     if function is not _BUILT_INS[name]:
         RUN.refuse("a function of your own with the name of a built-in one", "Give it another.")
     return function
+
+
+def getter_of_callee(function: Any) -> Any:
+    """What to call in place of the first call in ``getattr(thing, name)(...)``."""
+    return attribute_by_name if function is _BUILT_INS["getattr"] else callee(function)
 
 
 def shown_now(field: tuple[Any, str, Any]) -> tuple[Any, str, Any]:

@@ -11,11 +11,20 @@ import sys
 from collections import Counter, OrderedDict, defaultdict, deque
 from functools import cache, partial
 from traceback import walk_stack
-from types import CodeType, FunctionType, GeneratorType, MappingProxyType, MethodType
+from types import (
+    BuiltinMethodType,
+    CodeType,
+    FunctionType,
+    GeneratorType,
+    MappingProxyType,
+    MethodType,
+    MethodWrapperType,
+)
 from typing import Any
 
 from model_check.proof.interpreter.terms import disjunction
-from model_check.proof.symbolic.domains import CONTAINERS
+from model_check.proof.symbolic.descriptions import ATOMS
+from model_check.proof.symbolic.domains import CONTAINERS, SCALARS
 from model_check.proof.symbolic.encodings import Encoded
 from model_check.proof.symbolic.errors import deliberate, has_real_attribute, real_call
 from model_check.proof.symbolic.execution import RUN
@@ -67,6 +76,7 @@ _HOOKED = frozenset(
     | {"_abc_impl", "_distinct", "_elements", "_pairs", "_refuse", "_require_size", "_whole"}
 )
 """The other attributes that `attribute` checks: those of exceptions, and of the models."""
+_CALLABLES = frozenset({BuiltinMethodType, FunctionType, MethodType, MethodWrapperType, partial})
 
 
 def is_stand_in(value: object) -> bool:
@@ -84,6 +94,33 @@ def is_imitated_method(value: Any) -> bool:
     value = value.func if type(value) is partial else value
     value = value.__func__ if type(value) is MethodType else value
     return type(value) is FunctionType and value.__code__.co_filename.startswith(_OWN_FOLDER)
+
+
+def uncalled(value: Any) -> Any:
+    """The value of an attribute that is not called at once. Methods are equal if they are bound to
+    the very same object, so that must be one whose identity is kept."""
+    if type(value) not in _CALLABLES or id(value) in RUN.shared:
+        return value
+    if _has_lost_owner(value) and sys._getframe(1).f_code.co_filename not in RUN.own_files:
+        RUN.refuse(
+            "a method of an immutable value, or of an entry, that is not called at once",
+            "Call it, if need be in a lambda.",
+        )
+    return value
+
+
+def _has_lost_owner(method: Any) -> bool:
+    if type(method) is partial:  # a stand-in may have made it, or a closure
+        return is_imitated_method(method)
+    if type(method) is FunctionType:
+        return bool(method.__closure__) and is_imitated_method(method)
+    owner = method.__self__
+    if id(owner) in RUN.frozen:
+        return True
+    kind = owner.__class__ if is_stand_in(owner) else type(owner)
+    if is_stand_in(owner) and not issubclass(type(owner), Store):
+        return True
+    return owner is not None and (kind in ATOMS or kind in SCALARS or is_value_kind(kind))
 
 
 def wrapped(value: Any) -> Any:

@@ -7,8 +7,6 @@ the descriptions do tell, both are the same term.
 
 from dataclasses import fields, is_dataclass, replace
 from functools import reduce
-from inspect import getattr_static
-from types import FunctionType, MemberDescriptorType
 
 from model_check.proof.interpreter.terms import (
     FALSE,
@@ -39,6 +37,7 @@ from model_check.proof.symbolic.formulas import POSITION, always, within
 from model_check.proof.symbolic.heap import Encoding
 from model_check.proof.symbolic.merging import concatenated
 from model_check.proof.symbolic.objects import once_per_class
+from model_check.proof.symbolic.reflexivity import shows_attributes
 
 
 def are_same(first: Description, second: Description) -> Sym:
@@ -83,11 +82,7 @@ def _is_compared_plainly(value: Description) -> bool:
 @once_per_class
 def _shows_its_fields(kind: type) -> bool:
     """Whether reading a field of a dataclass gives the stored value, and runs no code."""
-    members = (getattr_static(kind, each.name, None) for each in fields(kind))
-    descriptors = {type(each) for each in members if hasattr(type(each), "__get__")}
-    return descriptors <= {MemberDescriptorType} and not any(
-        type(vars(each).get("__getattribute__")) is FunctionType for each in kind.__mro__
-    )
+    return shows_attributes(kind, (each.name for each in fields(kind)))
 
 
 def _sameness(first: Description, second: Description, in_doubt: Sym) -> Sym:

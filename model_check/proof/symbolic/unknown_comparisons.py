@@ -48,6 +48,8 @@ def compared(name: str, first: Any, second: Any) -> Any:
         return has_equal_data(left, right) == (name == "eq") if is_equality else refuse()
     if not is_scalar(right):
         return refuse() if is_like_a_scalar(right) else NotImplemented
+    if is_equality and _may_be_one_nan(left, right):
+        return RUN.guess()
     kinds = left.domain.kinds | domain(right).kinds
     if not kinds <= NUMBERS and (has_several_kinds(left) or has_several_kinds(right)):
         return compared(name, narrowed(left), narrowed(right))
@@ -59,6 +61,14 @@ def compared(name: str, first: Any, second: Any) -> Any:
     if type(right) is not Unknown and is_equality and kinds <= TEXTS:
         return equals_text(left, right) == (name == "eq")
     return _related(name, left, right)
+
+
+def _may_be_one_nan(left: Unknown, right: Any) -> bool:
+    """Whether two operands may be the same NaN. Python takes that for equal within a container,
+    and for different elsewhere, so no answer may depend on an earlier one."""
+    if type(right) is not Unknown:
+        return type(right) is float and math.isnan(right) and left.domain.may_be_nan
+    return left.domain.may_be_nan and right.domain.may_be_nan and left.identity != right.identity
 
 
 def _answered(holding: Sequence[bool]) -> bool:
@@ -123,6 +133,8 @@ def has_equal_data(left: Any, right: Any) -> bool:
     require_plain_data(left, right)
     if not (is_scalar(left) or is_scalar(right)):  # they may have changed since they were compared
         return RUN.guess()
+    if any(is_scalar(each) and domain(each).may_be_nan for each in (left, right)):
+        return RUN.guess()  # see `_may_be_one_nan`
     return remembered(("eq", frozenset({identity(left), identity(right)})), RUN.guess)
 
 

@@ -74,7 +74,13 @@ def formatting(atom: Any, a: int) -> object:
 
 
 def methods_of_a_text(s: str, t: str) -> object:
-    return attempt(s.split, t), s.startswith(t), attempt(s.index, t), t.join([s, s]), s.upper()
+    return (
+        attempt(lambda: s.split(t)),
+        s.startswith(t),
+        attempt(lambda: s.index(t)),
+        t.join([s, s]),
+        s.upper(),
+    )
 
 
 @for_each(zlib.adler32, zlib.crc32, binascii.crc32)

@@ -59,7 +59,11 @@ def loggers(i: int, s: str) -> object:
     child = logging.getLogger(__name__).getChild("child")
     adapter = logging.LoggerAdapter(child, {"name" if i % 2 else s: i})
     child.warn(s)
-    return child.isEnabledFor(10 * i), attempt(adapter.debug, s), attempt(adapter.error, s)
+    return (
+        child.isEnabledFor(10 * i),
+        attempt(lambda: adapter.debug(s)),
+        attempt(lambda: adapter.error(s)),
+    )
 
 
 @as_constructor

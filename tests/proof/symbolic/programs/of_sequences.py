@@ -25,7 +25,9 @@ def reading(kind: Any, xs: list[int], i: int, atom: Any) -> object:
 @for_each(*_KINDS)
 def searching(kind: Any, xs: list[int], i: int, j: int) -> object:
     own = kind([*xs, 1])
-    return [attempt(own.index, 1, *bounds) for bounds in ((), (i,), (i, j))], attempt(own.index, j)
+    return [
+        attempt(lambda *given: own.index(*given), 1, *bounds) for bounds in ((), (i,), (i, j))
+    ], attempt(lambda *given: own.index(*given), j)
 
 
 @for_each(*_KINDS)
@@ -119,12 +121,16 @@ def identity_comes_before_equality(kind: Any, i: int) -> object:
     asked: list[int] = []
     values = [_Unequal(asked, name) for name in range(4)]
     own, wanted = kind(values[:3]), values[i % 4]
-    return wanted in own, own.count(wanted), attempt(own.index, wanted), asked
+    return wanted in own, own.count(wanted), attempt(lambda: own.index(wanted)), asked
 
 
 @for_each(*REAL)
 def real_sequences(kind: type, a: int) -> object:
-    return REAL[kind].count(a), attempt(REAL[kind].index, a), kind is deque and REAL[kind].copy()
+    return (
+        REAL[kind].count(a),
+        attempt(lambda: REAL[kind].index(a)),
+        kind is deque and REAL[kind].copy(),
+    )
 
 
 def methods_of_a_real_list(xs: list[int], i: int) -> object:

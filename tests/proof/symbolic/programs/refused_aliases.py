@@ -1,7 +1,9 @@
 """Functions whose objects a description cannot keep apart, or together; as those of `refused`."""
 
+import math
 from collections import OrderedDict, namedtuple
 from dataclasses import dataclass
+from operator import attrgetter
 from typing import Any
 
 from tests.proof.symbolic.programs.records import Draft, Log
@@ -65,3 +67,50 @@ def huge_number_from_a_loop(log: Log) -> object:
     for _ in log:  # refused
         size = 10**400 if size == 0 else 1
     return size / 2
+
+
+def methods_of_equal_values() -> bool:
+    return _Settings().limit == _Settings().limit  # refused
+
+
+def method_of_a_text(a: int) -> bool:
+    return f"{a}".upper in ["1".upper]  # refused
+
+
+def method_by_its_name() -> int:
+    return len({*map(attrgetter("limit"), [_Settings()])})  # refused
+
+
+def method_in_a_pattern() -> bool:
+    match _Settings():
+        case _Settings(limit=limit):  # refused
+            return callable(limit)
+    return False
+
+
+@dataclass(frozen=True)
+class _Lease:
+    until: object
+
+
+class _Nobody(tuple[int, ...]):
+    __slots__ = ()
+    __hash__ = tuple.__hash__
+
+    def __eq__(self, other: object) -> bool:
+        return False
+
+
+_NOBODY = _Nobody()
+
+
+def nan_in_a_field() -> object:
+    return _Lease(math.nan)  # refused
+
+
+def value_with_its_own_equality() -> object:
+    return [_NOBODY]  # refused
+
+
+def key_with_its_own_equality() -> object:
+    return {_NOBODY: 1}  # refused

@@ -4,10 +4,12 @@ import hashlib
 import math
 import random
 import zlib
+from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Any
 
 from tests.proof.symbolic.drawn import for_each
+from tests.proof.symbolic.programs.records import last_of_merged
 
 # ruff: noqa: S311 - no secret is drawn
 
@@ -154,3 +156,14 @@ def digests(function: Any, line: str, flag: bool) -> object:
 
 def checksums(line: str, a: int) -> object:
     return zlib.crc32(line.encode()), zlib.adler32(str(a).encode("ascii")), hex(a), bin(a)
+
+
+@dataclass(frozen=True)
+class _Lease:
+    until: float
+
+
+def aliases_of_a_value_that_may_hold_nan(amount: float, a: int) -> object:
+    lease = _Lease(amount)
+    one, other = last_of_merged(a, lambda it: (lease, lease, it))[:2]
+    return one.until == other.until, one == other
