@@ -25,6 +25,7 @@ without being followed is refused.
   merge paths, and `loops` with `loop_heads` to summarise a loop of unknown length.
 - `calls` decides what a call runs, with `enums` and `refused_calls`. `classes` redirects the calls
   that Python makes itself.
+- `reflexivity`, with `own_equality`, refuses an object that might not equal its rebuilt copy.
 - `identities` has the operator ``is``, and `keys` finds a key with unknowns in a dict or a set.
 - `library` lists the models of Python's library. They are in `built_ins`, `operations`, `texts`,
   `copies`, `loggers` and `methods`; and in `python_models`, `python_iterators`, `python_sorting`,

@@ -15,6 +15,7 @@ from typing import Any
 
 from model_check.proof.symbolic.execution import RUN
 from model_check.proof.symbolic.objects import Contents, is_generated, once_per_class
+from model_check.proof.symbolic.own_equality import compared_attributes
 from model_check.proof.symbolic.stand_ins import StandIn
 
 _COMMON = frozenset({NoneType, bool, int, str, tuple, list, dict})
@@ -40,7 +41,7 @@ def require_reflexive(found: Contents) -> None:
 def _refuse_class(kind: type) -> None:
     RUN.refuse(
         f"a {kind.__qualname__}, which has its own `__eq__`, and is kept or copied",
-        "Let `dataclass` write that method, or compare with a function.",
+        "Let it test the class with `isinstance`, and then only compare attributes with `==`.",
     )
 
 
@@ -57,7 +58,7 @@ def _require_equal_to_themselves(values: Iterable[Any]) -> None:
 
 @once_per_class
 def _has_plain_equality(kind: type) -> bool:
-    """Whether ``==`` runs none of the user's code."""
+    """Whether ``==`` only compares the parts of two objects."""
     return _is_plain(vars(_owner_of_equality(kind))["__eq__"])
 
 
@@ -75,15 +76,24 @@ def _is_plain(method: Any) -> bool:
         return not any(
             it.startswith("_") and it.endswith("_key") for it in method.__code__.co_names
         )
+    if _attributes_of_own(method) is not None:
+        return True
     home = method.__globals__.get("__name__", "")
     is_known = home in _PLAIN_MODULES or is_generated(method) or method is Counter.__eq__
     return (is_known and method.__name__ == "__eq__") or home.startswith(f"{__package__}.")
+
+
+def _attributes_of_own(method: Any) -> tuple[str, ...] | None:
+    is_users = type(method) is FunctionType and method.__code__.co_filename in RUN.files
+    return compared_attributes(method.__code__) if is_users else None
 
 
 @once_per_class
 def _compared_names(kind: type) -> tuple[str, ...] | None:
     """The fields that ``==`` reads; None if it compares parts as a tuple does, or not at all."""
     owner = _owner_of_equality(kind)
+    if (names := _attributes_of_own(vars(owner)["__eq__"])) is not None:
+        return names
     if "__dataclass_fields__" in vars(owner) and is_generated(owner.__eq__):
         return tuple(each.name for each in fields(owner) if each.compare)
     if "__attrs_attrs__" in vars(owner):

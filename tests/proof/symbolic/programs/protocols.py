@@ -107,3 +107,20 @@ def argument_that_the_library_tests_for_none(vote):
 
 def range_with_too_many_arguments(a):
     return range(a, 5, 1, 1) is None
+
+
+class _Entry:
+    __hash__ = None
+
+    def __init__(self, term, command):
+        self.term, self.command = term, command
+
+    def __eq__(self, other):
+        if not isinstance(other, _Entry):
+            return NotImplemented
+        return self.term == other.term and (self.command,) == (other.command,)
+
+
+def kept_object_that_compares_its_attributes(a, b):
+    entry = _Entry(a, "x")
+    return entry, entry == _Entry(b, "x")

@@ -114,3 +114,18 @@ def value_with_its_own_equality() -> object:
 
 def key_with_its_own_equality() -> object:
     return {_NOBODY: 1}  # refused
+
+
+@dataclass(frozen=True, eq=False)
+class _Crossed:
+    one: int
+    other: int
+
+    def __eq__(self, other: Any) -> bool:
+        return self.one == other.other
+
+    __hash__ = None
+
+
+def value_that_compares_different_attributes() -> object:
+    return [_Crossed(1, 2)]  # refused
