@@ -165,6 +165,8 @@ def require_no_record(
     text = STRAY.sub("", text)
     if may_be_record(text, signs, is_whole=True):
         source.require_utf8(line, number)
+        if _is_fragment(text, signs):
+            raise source.error(*FRAGMENT, number, line)
         cause = "it has the fields of a record, but cannot be read as one"
         remedy = "correct the names of its fields, and write it as the other records are"
         raise source.error(cause, remedy, number, line)

@@ -17,6 +17,8 @@ from tests.support.answers import flat
 pytestmark = pytest.mark.slow("compatibility")
 
 PYTHON = f"-- {shlex.quote(sys.executable)}"
+WAIVER = "--allow-untested answers,applying"
+"""The upgrade step for an adapter that does not show these."""
 STEPPED = {
     "babb078/go": "",
     "babb078/python": "",
@@ -46,7 +48,7 @@ def test_a_stepped_project_passes_unchanged(name, adapter, tmp_path):
     if name.endswith("/go"):  # Go raises the adapter's version to that of the kit
         manifest = project / "raft-check/go.mod"
         written[manifest] = written[manifest].replace(b"\ngo 1.26.8\n", b"\ngo 1.27\n")
-    play = f"raft-ref conform play --schedules mutants --workers 1 {adapter}"
+    play = f"raft-ref conform play --schedules mutants --workers 1 {WAIVER} {adapter}"
     assert succeed(play, project).startswith("passed")
     assert [path for path, content in written.items() if path.read_bytes() != content] == []
 

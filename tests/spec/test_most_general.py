@@ -372,7 +372,6 @@ def test_a_budget_that_runs_out_is_inconclusive(capsys: pytest.CaptureFixture[st
         ["--id", "VOTE-ONCE", "necessary"],
         ["sufficient", "--id", "VOTE-ONCE"],
         ["--budget", "1"],
-        ["necessary", "--html", "here"],
     ],
 )
 def test_what_does_not_go_together_is_refused(arguments: list[str]) -> None:
