@@ -155,7 +155,7 @@ def test_a_copied_test_fails_only_for_a_violation(name: str, tmp_path: Path) -> 
         (["--profile=etcd"], 2, "--profile does not go with the reference core"),
         (["--replay", __file__], 2, "is not a schedule"),
         (["--trace", __file__], 2, "line 1"),
-        (["--wire", __file__], 2, "no line of a wire"),
+        (["--wire", pytest.__file__], 2, "no line of a wire"),
         (["--", "false"], 3, "adapter-failed"),
     ],
 )
