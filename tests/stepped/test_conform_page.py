@@ -187,7 +187,8 @@ def test_the_command_on_the_page_replays_the_finding(
     page = played.page
     link = next(each for each in page.values("href") if each.startswith("data:"))
     schedule = base64.b64decode(link.partition("base64,")[2])
-    assert schedule == played.schedule.read_bytes()
+    *saved, _checksum = played.schedule.read_bytes().splitlines()
+    assert schedule.splitlines() == saved
     command = re.findall("^raft-ref conform replay .*$", page.text, re.MULTILINE)[0]
     monkeypatch.chdir(tmp_path)
     (tmp_path / page.values("download")[0]).write_bytes(schedule)
