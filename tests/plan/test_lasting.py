@@ -202,7 +202,8 @@ def test_a_limit_is_reported_and_replayed_without_failing(tmp_path, capsys):
     assert f'download="limit-{name}.txt"' in (tmp_path / "page.html").read_text("utf-8")
     saved = tmp_path / "limits" / f"limit-{name}.txt"
     assert conform("replay", str(saved)) == (0, [name])
-    saved.write_text(saved.read_text().rstrip() + " required\n")
+    *lines, checksum = saved.read_text().splitlines()
+    saved.write_text("\n".join(lines) + f" required\n{checksum}\n")
     assert conform("replay", str(saved)) == (1, [])
     schedule = json.loads(report.read_text())["finding"]["schedule"]
     for is_required, expected in (True, (1, [])), (False, (0, [name])):

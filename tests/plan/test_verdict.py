@@ -52,7 +52,7 @@ def plan(*results, left=(), events=(), features=(), shortfalls=(), **fields):
     )
     subject.shortfalls, subject.plan = lambda: shortfalls, lambda _: [GUIDED]
     subject.adequacy = partial(adequacy, OF_SEARCH)
-    subject.scene_adequacy = lambda missed: Adequacy()
+    subject.scene_adequacy = subject.report_adequacy = lambda _: Adequacy()
     planned = *(result.search for result in results), *left
     return PlanResult(subject=subject, planned=planned, results=results, **fields)
 
