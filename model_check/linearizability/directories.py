@@ -28,7 +28,7 @@ _DERIVED = re.compile(
 _BY_KEY = "independent"
 """The directory in which Jepsen has split the history by its keys."""
 _SPELLING = str.maketrans("", "", ":\"'")
-"""What the formats differ in, where they have the same value."""
+"""Removes the characters by which two formats spell one value differently."""
 
 
 def histories_in(path: Path) -> list[Path]:
@@ -98,7 +98,7 @@ def _of_run(best: Path, files: Sequence[Path]) -> list[Path]:
 
 
 def _answers(path: Path) -> Iterator[object]:
-    """What a file says that clients were told, in a form that is the same in Jepsen's formats."""
+    """The answers to clients in a file, in a form that is the same for all of Jepsen's formats."""
     file = HistoryFile(path)
     if file.format == "raft-ref":
         return (line for _, line in file.lines())

@@ -23,7 +23,7 @@ _COMPRESSED = re.compile(
 )
 """The beginnings of gzip, zstd, xz, bzip2, zip and LZ4."""
 _OVERLAP = 10
-"""So many bytes of the previous chunk are searched again."""
+"""The number of bytes of the previous chunk that are searched again."""
 
 
 def decoded(data: bytes) -> str:

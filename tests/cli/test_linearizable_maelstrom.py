@@ -1,4 +1,4 @@
-"""What a run in Maelstrom's store says of its workload, and swaps as ``[key old new]``."""
+"""The workload that a run in Maelstrom's store names, and swaps as ``[key old new]``."""
 
 import pytest
 

@@ -20,7 +20,7 @@ _SAME_EVERYWHERE = frozenset(
 )
 """A read of `os.environ` is noted when it happens."""
 _FLAGS = ("os.O_", "signal.SIG", "socket.AF_", "socket.IPPROTO_", "socket.SO", "socket.TCP_")
-"""The arguments of system calls, which a program around the Raft names. Linux fixes them."""
+"""The arguments of system calls, which a program names, but no step can pass to such a call."""
 
 
 def lines_with_facts(tree: ast.Module, pure_modules: Collection[str]) -> Iterator[int]:

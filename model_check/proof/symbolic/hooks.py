@@ -174,7 +174,7 @@ def built_in(function: Any, name: str) -> Any:
 
 
 def getter_of_callee(function: Any) -> Any:
-    """What to call in place of the first call in ``getattr(thing, name)(...)``."""
+    """The replacement for the first call in ``getattr(thing, name)(...)``."""
     return attribute_by_name if function is _BUILT_INS["getattr"] else callee(function)
 
 

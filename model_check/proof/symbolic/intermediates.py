@@ -3,8 +3,8 @@
 Equal results can hide a wrong model. If ``n`` is 1 in Python and 0 in the symbolic run, then
 ``n * term // 1000`` is the same in every example with a small term. So both bodies of a function
 note each operand that they compute, and each value of a plain run must be one that the path has at
-that place. Only scalars and the lengths of containers are compared, since any other difference
-must pass through one of those before an operator can hide it.
+that place. Only scalars and the lengths of containers are compared, and not their order or count.
+A value that the inputs do not determine, such as a time or a loop's counter, matches any.
 """
 
 import ast

@@ -50,7 +50,7 @@ class Path:
     decisions: list[Sym] = field(default_factory=list)
     """The answers that tell it from the other paths. No two paths' decisions hold together."""
     facts: list[Sym] = field(default_factory=list)
-    """What holds of the unknowns that were made on the way."""
+    """The formulas that hold of the unknowns which it has made."""
     places: dict[Place, None] = field(default_factory=dict)
     """The statements that it has run, in order."""
     branches: list[Branch] = field(default_factory=list)
