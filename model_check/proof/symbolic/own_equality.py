@@ -18,7 +18,7 @@ def compared_attributes(code: CodeType) -> tuple[str, ...] | None:
     guards = {
         f"if not {test}:\n    return {it}" for test in is_alike for it in (False, NotImplemented)
     }
-    match [each for each in _body(code) if ast.unparse(each) not in guards]:
+    match [each for each in body_of(code) if ast.unparse(each) not in guards]:
         case [ast.Return(ast.BoolOp(ast.And(), parts))]:
             pass
         case [ast.Return(ast.Compare() as part)]:
@@ -29,7 +29,7 @@ def compared_attributes(code: CodeType) -> tuple[str, ...] | None:
     return tuple(name for names in found for name in names) if all(found) else None
 
 
-def _body(code: CodeType) -> list[ast.stmt]:
+def body_of(code: CodeType) -> list[ast.stmt]:
     """The statements of a function without its docstring; none if it has a decorator."""
     for node in ast.walk(ast.parse(Path(code.co_filename).read_bytes())):
         if isinstance(node, ast.FunctionDef) and node.lineno == code.co_firstlineno:
